@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/model/disk_reserve.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::log {
@@ -28,7 +29,7 @@ bool DiskSpace::Measure() {
   const bool known = capacity > 0 && available.ok();
   free_bytes_ = known ? *available : 0;
   total_bytes_ = known ? capacity : 0;
-  reserve_bytes_ = known ? std::min(capacity / 16, kMaxReserveBytes) : 0;
+  reserve_bytes_ = static_cast<uint64_t>(DiskReserveBytes(static_cast<int64_t>(total_bytes_)));
   const uint64_t usable = free_bytes_ - std::min(free_bytes_, reserve_bytes_);
   allowance_bytes_ = known ? std::min(usable, kMaxAllowanceBytes) : kMaxAllowanceBytes;
   return known;
@@ -56,6 +57,8 @@ absl::Status DiskSpace::Admit(uint64_t bytes) {
         "the broker's disk is full: delete topics or records, lower retention, or add space");
   }
   allowance_bytes_ -= std::min(allowance_bytes_, bytes + kDiskBlockBytes);
+  // Whoever plans a move compares this with the current sizes of the logs.
+  free_bytes_ -= std::min(free_bytes_, bytes);
   return absl::OkStatus();
 }
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
+#include "broker/model/disk_reserve.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -25,6 +26,13 @@ void RemoveCopy(const TopicPartition& name, const LogDirectory& target) {
   });
 }
 
+bool HasRoom(LogDirectory* target, uint64_t free_bytes, int64_t wanted) {
+  const log::DiskSpace& space = *target->log_files()->space();
+  if (space.full()) return false;
+  return space.total_bytes() == 0 ||
+         wanted <= RoomForMoves(static_cast<int64_t>(free_bytes), static_cast<int64_t>(space.total_bytes()));
+}
+
 }  // namespace
 
 DirectoryMoves::DirectoryMoves(Parts parts)
@@ -35,7 +43,19 @@ ErrorCode DirectoryMoves::Start(Partition* partition, LogDirectory* target) {
   if (target == partition->directory()) return Cancel(name), ErrorCode::kNone;
   if (moves_.contains(name) && moves_.at(name).target == target) return ErrorCode::kNone;
   if (target->cordoned()) return ErrorCode::kInvalidReplicaAssignment;
-  if (target->log_files()->space()->full() || !target->CheckMounted().ok()) return ErrorCode::kKafkaStorageError;
+  if (!target->CheckMounted().ok()) return ErrorCode::kKafkaStorageError;
+  int64_t wanted = partition->log()->size_bytes();
+  for (const auto& [other, move] : moves_) {
+    if (move.target == target) wanted += parts_.find(other)->log()->size_bytes() - move.copied_bytes;
+  }
+  // Measured anew, because the last measurement lacks what was copied since.
+  const uint64_t free_bytes =
+      target->volume().files->FreeSpace(target->path()).value_or(target->log_files()->space()->free_bytes());
+  if (!HasRoom(target, free_bytes, wanted)) {
+    SLOG_WARN_LIMITED("{}: cannot move to {}, which has no room for {} bytes; choose another directory",
+                      name.ToString(), target->path(), wanted);
+    return ErrorCode::kKafkaStorageError;
+  }
   if (!parts_.directories->Admit(target)) return ErrorCode::kUnsupportedVersion;
   Cancel(name);
   moves_[name] = {target};
@@ -80,8 +100,9 @@ void DirectoryMoves::Step(LogDirectory* target) {
   }
   auto& [name, move] = *next;
   Partition* const partition = parts_.find(name);
-  if (!target->is_open() || target->log_files()->space()->full()) {
-    SLOG_ERROR("{}: cannot move to {}, which is offline or full; choose another directory", name.ToString(),
+  const int64_t left = partition->log()->size_bytes() - move.copied_bytes;
+  if (!target->is_open() || !HasRoom(target, target->log_files()->space()->free_bytes(), left)) {
+    SLOG_ERROR("{}: cannot move to {}, which is offline or has no room; choose another directory", name.ToString(),
                target->path());
     Cancel(partition->name());
     return StepAfter(absl::ZeroDuration(), target);

@@ -43,6 +43,7 @@ cluster::DiskReport OfflineReplicas::Report() const {
   cluster::DiskReport report;
   for (const auto& directory : *parts_.directories) {
     if (!directory->is_open() || directory->slow()) report.directories[directory->path()] = directory->state();
+    if (directory->is_open() && directory->log_files()->space()->full()) report.directories[directory->path()] = "full";
   }
   for (const auto& [name, id] : offline_) report.offline[id].insert(name.partition);
   parts_.hosted->ForEach([&report](const Partition* partition) {

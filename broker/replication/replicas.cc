@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "coordinator/base/status_macros.h"
@@ -62,8 +63,17 @@ absl::Status Replicas::Start() {
   SYNOD_RETURN_IF_ERROR(directories_.Start());
   for (const auto& directory : directories_) {
     const auto for_each = std::bind_front(&HostedReplicas::ForEachIn, &hosted_, directory.get());
+    // The counters reveal a disk that was full, and may have been reported so, only between two checks.
+    const auto fullness = [directory = directory.get()] {
+      const log::DiskSpace& space = *directory->log_files()->space();
+      return std::tuple(space.full(), space.refused_appends(), directory->failures());
+    };
+    const auto on_disk_checked = [this, fullness, last = fullness()]() mutable {
+      if (std::exchange(last, fullness()) != fullness()) offline_.ReportSoon();
+      RetryPostponed();
+    };
     upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
-                                                             for_each, [this] { RetryPostponed(); }, parts_.image}));
+                                                             for_each, on_disk_checked, parts_.image}));
     upkeep_.back()->Start();
   }
   return absl::OkStatus();

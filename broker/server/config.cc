@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -23,9 +24,22 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/runtime/auth/kerberos.h"
 #include "coordinator/runtime/process/cores.h"
+#include "coordinator/tls/unread_keys.h"
 
 namespace synod::broker::server {
 namespace {
+
+// Whether the endpoint that the key is meant for uses TLS.
+bool UsesTlsWith(const std::string& key, const BrokerConfig& config) {
+  if (key.starts_with("synod.admin.ssl.")) return config.admin_tls.has_value();
+  if (key.starts_with("zookeeper.ssl.") || key.starts_with("authorizer.zookeeper.ssl."))
+    return config.ensemble_tls.has_value();
+  return std::ranges::any_of(config.security.listeners, [&key](const auto& listener) {
+    return listener.second.tls &&
+           (key.starts_with("ssl.") ||
+            absl::StartsWithIgnoreCase(key, absl::StrCat("listener.name.", listener.first, ".")));
+  });
+}
 
 // Earlier releases started with any value of these keys, and their files keep working.
 bool StartsDespiteBadValue(std::string_view key) {
@@ -81,6 +95,8 @@ class Parser {
         // An ignored key may hold a plugin's secret under any name. A topic setting is no secret.
         if (cluster::FindTopicSettingOfBroker(property->key) == nullptr && !StartsDespiteBadValue(property->key))
           runtime::MarkUnknownKey(&raw_.given.at(property->key));
+        if (tls::NarrowsTrust(property->key, property->value) && UsesTlsWith(property->key, raw_.config))
+          return InvalidProperty(*property, tls::kUnreadTrustKey);
         unused.push_back(Describe(*property));
       }
       if (!unused.empty())

@@ -23,8 +23,9 @@ class OpenAccess {
  public:
   explicit OpenAccess(const BrokerConfig& config) : config_(config), options_(config.options) {}
 
-  absl::StatusOr<std::string> Describe() {
-    SYNOD_RETURN_IF_ERROR(CheckListenerSecurity(config_));
+  absl::StatusOr<std::string> Describe(std::vector<std::string>* warnings) {
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> found, CheckListenerSecurity(config_));
+    warnings->insert(warnings->end(), found.begin(), found.end());
     for (const Listener& listener : config_.listeners) SYNOD_RETURN_IF_ERROR(KafkaListener(listener));
     if (config_.admin_enabled) SYNOD_RETURN_IF_ERROR(AdminPort());
     Authorization();
@@ -146,8 +147,9 @@ class OpenAccess {
 }  // namespace
 
 ConfigReport CheckConfigFile(const std::string& path, const std::vector<std::string>& overrides) {
-  const absl::StatusOr<BrokerConfig> config = LoadConfig(path, overrides);
-  const absl::StatusOr<std::string> access = config.ok() ? OpenAccess(*config).Describe() : config.status();
+  absl::StatusOr<BrokerConfig> config = LoadConfig(path, overrides);
+  const absl::StatusOr<std::string> access =
+      config.ok() ? OpenAccess(*config).Describe(&config->warnings) : config.status();
   ConfigReport report{.accepted = access.ok()};
   if (config.ok()) {
     for (const std::string& warning : config->warnings)

@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "broker/access/principal.h"
 #include "broker/server/principal_rules.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"
@@ -83,11 +84,46 @@ class SecurityLoader {
     return std::move(result_);
   }
 
+  const std::vector<std::string>& warnings() const { return warnings_; }
+
  private:
+  // `name`: as whom the other brokers know this one, if they have the same rules. An ACL may still allow it, so this is
+  // no error.
+  void CheckOwnName(const absl::StatusOr<std::string>& name) {
+    if (!name.ok()) {
+      warnings_.push_back(absl::StrCat("other brokers may refuse this broker's identity: ", name.status().message()));
+      return;
+    }
+    const std::string principal = std::string(access::kUserPrefix) + *name;
+    if (!config_.options.authorizer || std::ranges::count(config_.options.super_users, principal) > 0) return;
+    warnings_.push_back(absl::StrCat(
+        "this broker connects to the others as ", principal,
+        ", which is not in super.users. Replication and transactions stop unless it has ClusterAction on the cluster; ",
+        principal == access::kAnonymous ? "set ssl.client.auth=required on the inter-broker listener"
+                                        : "add the principal of each broker to super.users on all of them"));
+  }
+
+  void CheckOwnCertificate(const frontdoor::ListenerAddress& at) {
+    if (at.tls->settings().client_auth == tls::ClientAuth::kNone) return CheckOwnName(std::string("ANONYMOUS"));
+    const absl::StatusOr<std::string> subject = tls::SubjectOf(at.tls->material()->client_chain_pem());
+    CheckOwnName(subject.ok() && at.map_subject != nullptr ? at.map_subject(*subject) : subject);
+  }
+
+  // The name in an OAuth token is not known before the first login.
+  void CheckOwnLogin(const frontdoor::SaslMechanism& mechanism, const JaasEntry& entry) {
+    if (mechanism.name == "OAUTHBEARER") return;
+    if (mechanism.name != "GSSAPI") return CheckOwnName(OptionOf(entry.options, "username"));
+    std::string principal = OptionOf(entry.options, "principal");
+    if (principal.empty()) return;
+    if (principal.find('@') == std::string::npos) principal += "@" + auth::DefaultRealm(entry, Kerberos()).value_or("");
+    CheckOwnName(mechanism.map_name(principal));
+  }
+
   bool IsInterBroker(const frontdoor::ListenerAddress& at) const { return at.name == config_.endpoints[0].listener; }
 
   absl::Status LoadListener(const ListenerSecurityConfig& settings, frontdoor::ListenerAddress* at) {
     if (settings.tls) SYNOD_RETURN_IF_ERROR(LoadTls(settings, at));
+    if (settings.tls && settings.mechanisms.empty() && IsInterBroker(*at)) CheckOwnCertificate(*at);
     at->sasl.frame_bytes_max = settings.sasl_frame_bytes_max;
     at->sasl.failure_delay = settings.failure_delay;
     for (const MechanismConfig& mechanism : settings.mechanisms)
@@ -124,6 +160,7 @@ class SecurityLoader {
     SYNOD_RETURN_IF_ERROR(Within("for connections to other brokers", client.status()));
     result_.peers.sasl = *std::move(client);
     result_.peers.mechanism = settings.name;
+    CheckOwnLogin(at->sasl.mechanisms.back(), entry);
     return absl::OkStatus();
   }
 
@@ -212,18 +249,24 @@ class SecurityLoader {
   const std::shared_ptr<const auth::ScramUsers> scram_users_;
   std::optional<auth::JaasSections> sections_;  // once the file is read
   ListenerSecurity result_;
+  std::vector<std::string> warnings_;
 };
 
 }  // namespace
 
 absl::StatusOr<ListenerSecurity> LoadListenerSecurity(const BrokerConfig& config, tls::Reloader* reloader,
                                                       std::shared_ptr<const auth::ScramUsers> scram_users) {
-  return SecurityLoader(config, reloader, std::move(scram_users)).Run();
+  SecurityLoader loader(config, reloader, std::move(scram_users));
+  absl::StatusOr<ListenerSecurity> security = loader.Run();
+  for (const std::string& warning : loader.warnings()) SLOG_WARN("{}", Printable(warning));
+  return security;
 }
 
-absl::Status CheckListenerSecurity(const BrokerConfig& config) {
+absl::StatusOr<std::vector<std::string>> CheckListenerSecurity(const BrokerConfig& config) {
   if (config.admin_tls) SYNOD_RETURN_IF_ERROR(tls::Context::Load(*config.admin_tls, tls::Role::kServer).status());
-  return SecurityLoader(config, nullptr, std::make_shared<auth::ScramUsers>()).Run().status();
+  SecurityLoader loader(config, nullptr, std::make_shared<auth::ScramUsers>());
+  SYNOD_RETURN_IF_ERROR(loader.Run().status());
+  return loader.warnings();
 }
 
 std::optional<peers::PeerFetches::Address> InterBrokerAddress(const cluster::Endpoint& own,

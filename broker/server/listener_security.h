@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -29,8 +30,8 @@ struct ListenerSecurity {
 // key and what is wrong.
 absl::StatusOr<ListenerSecurity> LoadListenerSecurity(const BrokerConfig& config, tls::Reloader* reloader,
                                                       std::shared_ptr<const auth::ScramUsers> scram_users);
-// The same checks, without a thread or a socket.
-absl::Status CheckListenerSecurity(const BrokerConfig& config);
+// The same checks, without a thread or a socket. Returns the warnings that a start would log.
+absl::StatusOr<std::vector<std::string>> CheckListenerSecurity(const BrokerConfig& config);
 
 // Where a broker whose inter-broker endpoint is `own` connects to `peer`: as in Kafka, the endpoint of the same
 // listener. Never one with another protocol. Nullopt, with a warning, if there is none.

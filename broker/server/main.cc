@@ -63,7 +63,7 @@ absl::StatusOr<int> ServeOrVerify(const runtime::Arguments& arguments) {
   const absl::StatusOr<BrokerConfig> config = LoadConfig(path, arguments.Values("--override"));
   if (!config.ok()) return runtime::Fail(config.status());
   if (!arguments.Has("--verify")) return Serve(*config, path);
-  const absl::Status secure = CheckListenerSecurity(*config);
+  const absl::Status secure = CheckListenerSecurity(*config).status();
   return secure.ok() ? PrintSettings(*config) : runtime::Fail(secure);
 }
 

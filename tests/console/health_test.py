@@ -88,6 +88,19 @@ def a_dead_broker_is_named_until_it_is_started(state):
     until(state.synod, "^Health: ok", "health")
 
 
+def refused_writes_are_critical(state):
+    state.synod("topic", "create", "paired", "-r", 2, "--config", "min.insync.replicas=2")
+    until(state.synod, "^Health: ok", "health")
+    state.site.broker(2).stop()
+    start_as_advised(state.site, until(state.synod, "1 partition is below min.insync.replicas", "health", code=3))
+    until(state.synod, "^Health: ok", "health")
+    cluster_id = state.synod("get", "/cluster/id").stdout.strip()
+    state.synod("rm", "/cluster/id")
+    until(state.synod, "/cluster/id is missing", "health", code=3)
+    state.synod("create", "/cluster/id", cluster_id)
+    until(state.synod, "^Health: ok", "health")
+
+
 def brokers_are_named_while_all_are_down(state):
     state.synod("topic", "create", "single", "-p", 2, "-r", 1)
     for broker in state.site.brokers.values():
@@ -187,6 +200,13 @@ def one_address_tells_about_all_servers(site):
     until(synod, "(?s)Server 2 .*Server 3 .*no quorum: none of 3", "ensemble", "status", code=3)
     start_as_advised(site, text)
     until(synod, "^Health: ok", "health")
+    for server in (second, third):
+        server.lose_disk()
+    for server in (second, third):
+        server.start()
+    text = until(lambda *words, **options: site.synod(*words, servers=[third, second, first], **options),
+                 "servers 2, 3 are running without data.*#lost-majority", "ensemble", "status", code=3)
+    check("Start" not in text, text)
     first.stop()
     check("no server answers" in synod("--timeout", "300ms", "health", code=3).stderr, "the error of a server that is down")
 
@@ -279,7 +299,7 @@ if __name__ == "__main__":
     sys.exit(main(
         "console-health",
         *alone(cluster, a_dead_broker_is_named_until_it_is_started, brokers_are_named_while_all_are_down, a_frozen_broker_is_a_warning,
-               maintenance_and_an_offline_directory_are_named, lag_counts_what_can_still_be_read),
+               refused_writes_are_critical, maintenance_and_an_offline_directory_are_named, lag_counts_what_can_still_be_read),
         *alone(lambda site: site, a_lost_broker_is_drained_and_retired_under_a_chroot, one_address_tells_about_all_servers,
                the_broker_with_the_newest_records_is_the_one_to_start, connection_lists_have_grpc_clients_by_their_security,
                the_log_names_its_time_zone)))

@@ -1,4 +1,5 @@
 """Brokers under load whose real file system hangs, fails or is not mounted, and a move with Kafka's tools (B23, B24, B25)."""
+import contextlib
 import json
 import os
 import signal
@@ -6,7 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, main
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.interop.kafka import drivers
 from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
 from tests.operations.machines import enter_namespace
@@ -82,10 +83,35 @@ def kafkas_tools_move_a_replica_to_another_directory(site):
         equal([directory["logDir"] for directory in broker["logDirs"] if directory["partitions"]], [target])
 
 
+def a_drain_fills_no_directory(site):
+    site.start_ensemble(1)
+    site.start_brokers([1])
+    site.synod("topic", "create", "uneven", "-p", 7)
+    for partition, records in ((0, 30), (2, 30), (4, 30), (6, 50)):
+        site.synod("produce", "uneven", "-p", partition, stdin=("x" * 99_999 + "\n") * records)
+    with contextlib.ExitStack() as stack:
+        paths = [Path(site.path, name) for name in ("a", "b")]
+        for path in paths:
+            path.mkdir()
+            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", path], check=True)
+            stack.callback(subprocess.run, ["umount", "--lazy", path], check=True)
+        target, = site.start_brokers([2], {"log.dirs": ",".join(map(str, paths))})
+        stack.callback(target.stop)
+
+        def stalled():
+            return site.synod("broker", "drain", 1, "--stall-timeout", "1s", code=1).stderr
+        eventually(lambda: "no progress for 1s. uneven/6: no log directory of broker 2 has room" in stalled(), "only one is left",
+                   DEADLINE_SECONDS)
+        equal(sorted(replica.name for path in paths for replica in path.glob("uneven-*")), [f"uneven-{number}" for number in range(6)])
+        for partition in range(6):
+            site.synod("produce", "uneven", "-p", partition, "accepted")
+
+
 if __name__ == "__main__":
     enter_namespace()
     sys.exit(main("disks", [
         a_hung_disk_costs_only_its_replicas_until_it_answers,
         a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again,
         kafkas_tools_move_a_replica_to_another_directory,
+        a_drain_fills_no_directory,
     ]))

@@ -185,6 +185,17 @@ def a_full_disk_of_a_broker_is_freed(site):
     fleet.admin("produce orders last")
     equal(fleet.admin("consume orders --from=-1 --until-end"), "last")
 
+    # With the default segment size, the disk fills before retention.bytes finds a segment to delete.
+    fleet.admin("topic alter orders --remove-config segment.bytes")
+    fleet[1].run("head -c 24000000 /dev/urandom | base64 -w 100000 | admin --timeout 3s produce orders", code=None)
+    eventually(lambda: "is full and refuses" in fleet.admin("health", code=None), "health names the disk", DEADLINE_SECONDS)
+    check("online, full" in fleet.admin("broker disks"), "the directory is not shown as full")
+    fleet.follow("Full disk", 2)
+    eventually(lambda: "is full" not in fleet.admin("health", code=None), "the broker has space", DEADLINE_SECONDS)
+    fleet.follow("Full disk", 3)
+    fleet.admin("produce orders again")
+    equal(fleet.admin("consume orders --from=-1 --until-end"), "again")
+
 
 def a_stuck_transaction_is_found_and_aborted(site):
     fleet = ensemble(site)

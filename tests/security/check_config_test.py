@@ -119,6 +119,8 @@ def protections_in_jvm_flags_are_obeyed_or_refused(site):
         ("JVMFLAGS", "zookeeper.enforce.auth.schemes=ip", {}, "warning", "-Dzookeeper.enforce.auth.schemes in"),
         ("KAFKA_OPTS", "zookeeper.sessionRequireClientSASLAuth=true", {}, "error", "set sessionRequireClientSASLAuth in this file"),
         ("KAFKA_OPTS", "zookeeper.ssl.trustStore.location=/ca.jks", tls, "error", "set ssl.trustStore.location in this file"),
+        ("KAFKA_OPTS", "zookeeper.ssl.server.trustStore.location=/ca.jks", tls, "error", "set ssl.server.trustStore.location"),
+        ("KAFKA_OPTS", "zookeeper.quorum.auth.serverRequireSasl=true", {}, "error", "asks for a protection"),
         ("KAFKA_OPTS", "zookeeper.ssl.ocsp=true", tls, "error", "set ssl.crl.location"),
         ("JAVA_OPTS", "com.sun.net.ssl.checkRevocation=true", tls, "error", "set ssl.crl.location"),
         ("JAVA_OPTS", "zookeeper.authProvider.1=com.example.Ldap", {}, "error", "asks for a protection"),
@@ -132,6 +134,21 @@ def protections_in_jvm_flags_are_obeyed_or_refused(site):
     Path(server.directory, "java.env").write_text(script, encoding="utf-8")
     says(report(server.configure(LINES), code=1), "error", "java.env has no effect", "set enforce.auth.enabled in this file")
     report(server.configure(LINES, {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest"}))
+
+
+def keys_that_narrow_trust_are_obeyed_or_refused(site):
+    server, settings = site.coordinator(1), secured(site)
+    narrow = Certificate(site.path, "narrow", None, authority=True).cert
+    sections = report(server.configure(LINES, {**settings, "ssl.server.trustStore.location": narrow}))
+    says(sections, "listener: secureClientPort", "certificate from ssl.server.trustStore.location")
+    report(server.configure(LINES, {**settings, "ssl.quorum.server.trustStore.location": settings["ssl.quorum.trustStore.location"]}))
+    for key, value, text in (("ssl.server.trustStore.location", "/missing", "/missing"),
+                             ("ssl.quorum.server.trustStore.location", narrow, "one trust store in both directions"),
+                             ("ssl.truststore.location", narrow, "TLS does not read this key"),
+                             ("ssl.quorum.client.auth", "required", "TLS does not read this key"),
+                             ("ssl.ocsp.enable", "true", "TLS does not read this key")):
+        says(report(server.configure(LINES, {**settings, key: value}), code=1), "error", key, text)
+        says(report(server.configure(LINES, {key: value})), "warning", f"{key} has no effect")
 
 
 def identities_that_no_client_can_have_are_named(site):
@@ -191,6 +208,13 @@ def a_secured_broker_has_no_gap_and_loads_its_stores(site):
     says(sections, "listener: SASL_SSL", "log in with PLAIN")
     says(sections, "administrators", "User:CN=broker")
     equal(with_gaps(sections), set())
+    check("super.users" not in sections.get("warning", ""), sections)
+    for line, principal in (("super.users=User:broker", "CN=broker"), ("ssl.client.auth=none", "ANONYMOUS"),
+                            ("ssl.principal.mapping.rules=RULE:CN=(.*)/$1/U", "BROKER"), ("inter.broker.listener.name=SASL_SSL", "broker")):
+        says(report(broker, "--override", line), "warning", f"connects to the others as User:{principal}, which is not in super.users")
+    for line in ("ssl.trustStore.location=/a", "ssl.clientAuth=need", "listener.name.SSL.ssl.truststore.location=/a",
+                 "ssl.ca.location=/a", "zookeeper.ssl.trustStore.location=/a", "zookeeper.ssl.crl=true"):
+        says(report(broker, "--override", line, code=1), "error", line.partition("=")[0], "TLS does not read this key")
     for key in ("ssl.keystore.password", "zookeeper.ssl.keystore.password", "listener.name.sasl_ssl.plain.sasl.jaas.config"):
         says(report(broker, "--override", f"{key}=wrong", code=1), "error", key.rpartition(".")[0])
 
@@ -204,6 +228,7 @@ if __name__ == "__main__":
                 a_secured_coordinator_has_no_gap,
                 a_migration_and_an_expiring_certificate_show_their_next_step,
                 protections_in_jvm_flags_are_obeyed_or_refused,
+                keys_that_narrow_trust_are_obeyed_or_refused,
                 identities_that_no_client_can_have_are_named,
                 a_coordinator_loads_its_stores_and_jaas_file,
                 an_open_broker_gets_a_step_for_each_gap,

@@ -41,6 +41,8 @@ from tests.security.zookeeper_sasl import (
 
 CONNECTION_LOSS = -4
 USERS = {"alice": "alice-secret", "bob": "bob-secret", "admin": "admin-secret", "super": "unused"}
+# Names as a JAAS file spells them, and as they are.
+ESCAPED = {r"CORP\\dave": r"CORP\dave", r"O\"Neil\\": 'O"Neil\\', r"a\"b\",c": 'a"b",c'}
 
 
 def client(user, password=None):
@@ -56,7 +58,8 @@ def login(port, user, password=None):
 
 
 def real_clients(site):
-    (server,) = site.start_ensemble(1, digest_server(site, **USERS, carol="pässword, \\\"quoted\\\""))
+    (server,) = site.start_ensemble(1, digest_server(
+        site, **USERS, carol="pässword, \\\"quoted\\\"", **dict.fromkeys(ESCAPED, "secret")))
     with kazoo(server.address, digest("alice", USERS["alice"])) as alice, kazoo(server.address, digest("bob", USERS["bob"])) as bob:
         alice.create("/alice", b"private", CREATOR_ALL_ACL)
         equal(alice.get_acls("/alice")[0], [ACL(31, Id("sasl", "alice"))])
@@ -69,10 +72,12 @@ def real_clients(site):
         return f'{DIGEST_MODULE} username="{user}" password="{password}";'
 
     jaas = write_jaas(site, "client.jaas", Client=section("alice", USERS["alice"]), Wrong=section("alice", "wrong"),
-                      Unknown=section("nobody", "wrong"), Carol=section("carol", "pässword, \\\"quoted\\\""))
+                      Unknown=section("nobody", "wrong"), Carol=section("carol", "pässword, \\\"quoted\\\""),
+                      **{f"Escaped{number}": section(name, "secret") for number, name in enumerate(ESCAPED)})
     flags = [f"-Djava.security.auth.login.config={jaas}", "-Dzookeeper.fips-mode=false"]
-    equal(curator(server.address, flags, "Client", "Wrong", "Unknown", "Carol"),
-          {"Client": "sasl:alice", "Wrong": "AuthFailed", "Unknown": "AuthFailed", "Carol": "sasl:carol"})
+    escaped = {f"Escaped{number}": f"sasl:{name}" for number, name in enumerate(ESCAPED.values())}
+    equal(curator(server.address, flags, "Client", "Wrong", "Unknown", "Carol", *escaped),
+          {"Client": "sasl:alice", "Wrong": "AuthFailed", "Unknown": "AuthFailed", "Carol": "sasl:carol", **escaped})
     check("\nprivate\n" in zkcli(server.address, flags, "get", "/alice"), "zkCli.sh reads its znode")
     refused = zkcli(server.address, [*flags, "-Dzookeeper.sasl.clientconfig=Wrong"], "get", "/alice")
     check("AuthFailed" in refused and "private" not in refused, refused)

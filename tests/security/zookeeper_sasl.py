@@ -29,7 +29,7 @@ def write_jaas(site, name, **sections):
 
 def digest_server(site, **users):
     """The settings of a server with these users and passwords."""
-    options = " ".join(f'user_{user}="{password}"' for user, password in users.items())
+    options = " ".join(f'"user_{user}"="{password}"' for user, password in users.items())
     return {**PROVIDER, "java.security.auth.login.config": write_jaas(site, "server.jaas", Server=f"{DIGEST_MODULE} {options};")}
 
 

@@ -1,8 +1,10 @@
-// Decides where the replicas of a log directory go when it is emptied. Pure.
+// Decides which log directory a moving replica goes to, so that no move fills one. Pure.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -23,5 +25,27 @@ struct EmptyingPlan {
 // is offline, or a replica fits nowhere.
 absl::StatusOr<EmptyingPlan> PlanEmptying(const kafka::LogDirUsage& usage, const std::string& path,
                                           const std::set<std::string>& slow);
+
+// What the log directories of one broker can still take from other brokers.
+class LogDirRoom {
+ public:
+  LogDirRoom(const kafka::LogDirUsage& usage, const std::set<std::string>& slow);
+
+  // False: no directory is online and tells its free space.
+  bool known() const { return !directories_.empty(); }
+  // For a replica that is already in `path`, and will grow by `bytes`.
+  void Reserve(const std::string& path, int64_t bytes);
+  // Chooses by the broker's own rule for a new replica, but among the directories in which `bytes` fit, and reserves
+  // them. Nullopt: there is none.
+  std::optional<std::string> Take(int64_t bytes);
+
+ private:
+  struct Directory {
+    int64_t room = 0;
+    size_t replicas = 0;
+    bool slow = false;
+  };
+  std::map<std::string, Directory> directories_;
+};
 
 }  // namespace synod::cli

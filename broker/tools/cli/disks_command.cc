@@ -30,11 +30,11 @@ struct DisksArguments {
   std::string stall_timeout = "2m";
 };
 
-std::set<std::string> SlowDirectories(const StoredCluster& stored, int32_t id) {
+std::set<std::string> DirectoriesThatAre(const std::string& wanted, const StoredCluster& stored, int32_t id) {
   std::set<std::string> paths;
   if (!stored.health.conditions.contains(id)) return paths;
   for (const auto& [path, state] : stored.health.conditions.at(id).directories) {
-    if (state == "slow") paths.insert(path);
+    if (state == wanted) paths.insert(path);
   }
   return paths;
 }
@@ -52,7 +52,8 @@ int ListDisks(Environment& env, BrokerConnections& connections, const StoredClus
       code = env.Fail(usage.status());
       continue;
     }
-    const std::set<std::string> slow = SlowDirectories(stored, id);
+    const std::set<std::string> slow = DirectoriesThatAre("slow", stored, id);
+    const std::set<std::string> full = DirectoriesThatAre("full", stored, id);
     for (const kafka::LogDir& dir : usage->directories) {
       int64_t size = dir.offline ? -1 : 0;
       for (const auto& [name, bytes] : dir.replicas) size += bytes;
@@ -62,6 +63,7 @@ int ListDisks(Environment& env, BrokerConnections& connections, const StoredClus
                                 {"path", dir.path},
                                 {"state", state},
                                 {"cordoned", dir.cordoned},
+                                {"full", full.contains(dir.path)},
                                 {"replicas", dir.replicas.size()},
                                 {"incoming", dir.incoming.size()},
                                 {"size_bytes", json(size)},
@@ -71,7 +73,7 @@ int ListDisks(Environment& env, BrokerConnections& connections, const StoredClus
       }
       rows.push_back({absl::StrCat(id), dir.path, dir.offline ? "-" : absl::StrCat(dir.replicas.size()),
                       absl::StrCat(dir.incoming.size()), text(size), text(dir.free_bytes), text(dir.total_bytes),
-                      state + (dir.cordoned ? ", cordoned" : "")});
+                      state + (full.contains(dir.path) ? ", full" : "") + (dir.cordoned ? ", cordoned" : "")});
     }
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
@@ -160,8 +162,9 @@ int Disks(Environment& env, const DisksArguments& arguments) {
     if (!set.ok()) return env.Fail(set.status());
   }
   if (!arguments.path.has_value()) return ListDisks(env, connections, stored, ids);
-  return EmptyDisk(env, connections,
-                   {arguments.id, *arguments.path, SlowDirectories(stored, arguments.id), throttle, *stall_timeout});
+  return EmptyDisk(
+      env, connections,
+      {arguments.id, *arguments.path, DirectoriesThatAre("slow", stored, arguments.id), throttle, *stall_timeout});
 }
 
 }  // namespace

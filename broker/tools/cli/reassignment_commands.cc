@@ -143,6 +143,11 @@ class MoveCommand {
       return absl::NotFoundError(absl::StrCat("there is no broker ", id, "; `synod broker list` lists the brokers"));
     }
     SYNOD_RETURN_IF_ERROR(run_.Prepare());
+    for (const int32_t id : run_.UnmeasuredBrokers()) {
+      env_.Notice(absl::StrCat(
+          "broker ", id,
+          " does not report its log sizes, so a move may fill a disk; check that broker, and --command-config"));
+    }
     // No refusal: a broker whose directory failed after its start does take replicas.
     for (const int32_t id : run_.ImpairedTargets()) {
       env_.Notice(absl::StrCat("broker ", id,

@@ -99,6 +99,16 @@ std::set<int32_t> ReassignmentRun::ImpairedTargets() const {
   return impaired;
 }
 
+std::set<int32_t> ReassignmentRun::UnmeasuredBrokers() const {
+  std::set<int32_t> ids;
+  for (const PartitionMove& move : Remaining()) {
+    for (const auto& [id, usage] : usage_) {
+      if (!usage.ok() && (HasBroker(move.from, id) || HasBroker(move.to, id))) ids.insert(id);
+    }
+  }
+  return ids;
+}
+
 bool ReassignmentRun::TakeProgress() { return std::exchange(progress_, false); }
 
 absl::Status ReassignmentRun::Observe() {
@@ -106,10 +116,12 @@ absl::Status ReassignmentRun::Observe() {
   Plan();
   TrackMoves();
   usage_.clear();
+  room_.clear();
   if (options_.cancel || (waiting_.empty() && running_.empty())) return absl::OkStatus();
   for (const auto& [id, address] : layout_.addresses)
     usage_.emplace(id, kafka::DescribeLogDirs(address, *options_.security, options_.broker_timeout));
   MeasureMoves();
+  MeasureRoom();
   return absl::OkStatus();
 }
 
@@ -179,6 +191,51 @@ void ReassignmentRun::MeasureMoves() {
   }
 }
 
+void ReassignmentRun::MeasureRoom() {
+  for (const auto& [id, usage] : usage_) {
+    if (!usage.ok()) continue;
+    LogDirRoom room(*usage, layout_.slow_directories[id]);
+    if (room.known()) room_.emplace(id, std::move(room));
+  }
+  // The moves of other tools take room too.
+  for (const auto& [name, partition] : layout_.partitions) {
+    for (const int32_t id : partition.adding) {
+      if (!room_.contains(id)) continue;
+      const int64_t left = std::max<int64_t>(ReplicaSize(name) - SizeOn(id, name), 0);
+      if (const kafka::LogDir* const directory = usage_.at(id)->Holding(name)) {
+        room_.at(id).Reserve(directory->path, left);
+      } else {
+        room_.at(id).Take(left);
+      }
+    }
+  }
+}
+
+bool ReassignmentRun::ChooseDirectories(const TopicPartition& name, const std::vector<int32_t>& target,
+                                        std::map<int32_t, kafka::LogDirMoves>* chosen) {
+  std::vector<int32_t> brokers = BrokersWithout(target, layout_.partitions.at(name).replicas);
+  std::erase_if(brokers, [this](int32_t id) { return !room_.contains(id); });
+  const int64_t bytes = ReplicaSize(name);
+  for (const int32_t id : brokers) {
+    if (LogDirRoom(room_.at(id)).Take(bytes).has_value()) continue;
+    without_room_[name] = id;
+    return false;
+  }
+  for (const int32_t id : brokers) (*chosen)[id][name] = *room_.at(id).Take(bytes);
+  return true;
+}
+
+// A broker remembers the directory for a replica that it does not have yet, and answers REPLICA_NOT_AVAILABLE. After
+// any other answer it chooses by itself, and the next step sees where the replica is.
+void ReassignmentRun::RequestDirectories(const std::map<int32_t, kafka::LogDirMoves>& chosen) const {
+  for (const auto& [id, moves] : chosen) {
+    if (usage_.at(id)->directories.size() < 2) continue;
+    const auto connection =
+        kafka::KafkaConnection::Open(layout_.addresses.at(id), *options_.security, options_.broker_timeout);
+    if (connection.ok()) kafka::AlterReplicaLogDirs(**connection, moves).IgnoreError();
+  }
+}
+
 absl::Status ReassignmentRun::StartMoves() {
   std::set<TopicPartition> unfinished;
   for (const auto& entry : running_) unfinished.insert(entry.first);
@@ -189,16 +246,18 @@ absl::Status ReassignmentRun::StartMoves() {
   SYNOD_ASSIGN_OR_RETURN(states_, store_->ReadLeaderships(unfinished));
 
   Assignment starting;
+  std::map<int32_t, kafka::LogDirMoves> directories;
+  without_room_.clear();
   size_t slots_taken = running_.size();
   for (const auto& [name, target] : waiting_) {
     if (starting.size() == kMaxChangesPerStep) break;
     if (!states_.contains(name) || !Blocker(name, target).empty()) continue;
-    if (layout_.partitions.at(name).ReassignedTo(target).moving() && !running_.contains(name)) {
-      if (slots_taken >= options_.max_moves) continue;
-      ++slots_taken;
-    }
+    const bool needs_slot = layout_.partitions.at(name).ReassignedTo(target).moving() && !running_.contains(name);
+    if ((needs_slot && slots_taken >= options_.max_moves) || !ChooseDirectories(name, target, &directories)) continue;
+    slots_taken += needs_slot ? 1 : 0;
     starting[name] = target;
   }
+  RequestDirectories(directories);
   // The throttles come first, so that no replica ever copies without them.
   SYNOD_RETURN_IF_ERROR(Own(starting));
   // A write whose outcome is unknown may start a move too. The next step finds out.
@@ -273,10 +332,15 @@ int64_t ReassignmentRun::SizeOn(int32_t broker, const TopicPartition& name) cons
   return directory == nullptr ? 0 : directory->replicas.at(name);
 }
 
+int64_t ReassignmentRun::ReplicaSize(const TopicPartition& name) const {
+  int64_t bytes = 0;
+  for (const int32_t id : layout_.partitions.at(name).Original()) bytes = std::max(bytes, SizeOn(id, name));
+  return bytes;
+}
+
 PartitionMove ReassignmentRun::MoveTo(const TopicPartition& name, const std::vector<int32_t>& target) const {
   PartitionMove move = {name, layout_.partitions.at(name).Original(), target, 0};
-  for (const int32_t id : move.from) move.bytes = std::max(move.bytes, SizeOn(id, name));
-  move.bytes *= static_cast<int64_t>(BrokersWithout(target, move.from).size());
+  move.bytes = ReplicaSize(name) * static_cast<int64_t>(BrokersWithout(target, move.from).size());
   return move;
 }
 
@@ -353,6 +417,11 @@ std::vector<std::string> ReassignmentRun::Obstacles() const {
   for (const auto& [name, state] : states_) {
     std::string why;
     if (waiting_.contains(name)) why = Blocker(name, waiting_.at(name));
+    if (why.empty() && waiting_.contains(name) && without_room_.contains(name)) {
+      why = absl::StrCat("no log directory of broker ", without_room_.at(name), " has room for its ",
+                         HumanBytes(static_cast<uint64_t>(ReplicaSize(name))),
+                         "; free or add disk space there, or add a broker");
+    }
     if (why.empty() && running_.contains(name)) why = WhySlow(running_.at(name));
     if (!why.empty()) obstacles.push_back(absl::StrCat(ToString(name), ": ", why));
   }

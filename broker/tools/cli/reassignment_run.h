@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/tools/cli/disk_plan.h"
 #include "broker/tools/cli/reassignment_store.h"
 #include "broker/tools/cli/replica_plan.h"
 #include "broker/tools/client/log_dirs.h"
@@ -63,6 +64,8 @@ class ReassignmentRun {
   std::vector<std::string> Obstacles() const;
   // The brokers that are to get replicas, but have an offline log directory.
   std::set<int32_t> ImpairedTargets() const;
+  // The brokers of the remaining moves that did not tell their log sizes, so that their room cannot be checked.
+  std::set<int32_t> UnmeasuredBrokers() const;
 
  private:
   struct RunningMove {
@@ -76,13 +79,19 @@ class ReassignmentRun {
   void Plan();
   void TrackMoves();
   void MeasureMoves();
+  void MeasureRoom();
   absl::Status StartMoves();
+  // Reserves a log directory for each new replica, and adds it to `chosen`. False, with no effect: one fits nowhere.
+  bool ChooseDirectories(const TopicPartition& name, const std::vector<int32_t>& target,
+                         std::map<int32_t, kafka::LogDirMoves>* chosen);
+  void RequestDirectories(const std::map<int32_t, kafka::LogDirMoves>& chosen) const;
   absl::Status Own(const Assignment& starting);
   absl::Status ElectLeaders();
   absl::Status FindUnassignedCopies();
 
   bool IsLive(int32_t broker) const { return layout_.racks.contains(broker); }
   int64_t SizeOn(int32_t broker, const TopicPartition& name) const;
+  int64_t ReplicaSize(const TopicPartition& name) const;
   PartitionMove MoveTo(const TopicPartition& name, const std::vector<int32_t>& target) const;
   // Why the partition cannot reach `target` now; empty if it can.
   std::string Blocker(const TopicPartition& name, const std::vector<int32_t>& target) const;
@@ -96,6 +105,8 @@ class ReassignmentRun {
   ClusterLayout layout_;
   Leaderships states_;
   std::map<int32_t, absl::StatusOr<kafka::LogDirUsage>> usage_;
+  std::map<int32_t, LogDirRoom> room_;              // after the running moves; only where it is known
+  std::map<TopicPartition, int32_t> without_room_;  // the waiting moves that do not fit on a broker
 
   // What the plan assumes, including the moves started since.
   PartitionSizes sizes_;  // measured once, so that growing logs cannot keep a rebalance going

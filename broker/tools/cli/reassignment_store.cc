@@ -215,7 +215,11 @@ absl::StatusOr<ClusterLayout> ReassignmentStore::ReadLayout() {
     layout.racks[id] = location->rack;
     layout.addresses[id] = ClientAddress(broker.data.value_or(""), listener_).value_or("");
     const auto info = cluster::DecodeBroker(broker.data.value_or(""), broker::BrokerId(id), 0);
-    if (info.ok() && !info->disks.directories.empty()) layout.reluctant.insert(id);
+    if (!info.ok()) continue;
+    for (const auto& [path, state] : info->disks.directories) {
+      layout.reluctant.insert(id);
+      if (state == "slow") layout.slow_directories[id].insert(path);
+    }
   }
   SYNOD_ASSIGN_OR_RETURN(const auto marks, ReadChildren(std::string(cluster::kMaintenancePath)));
   for (const client::ListEntry& mark : marks) {

@@ -40,6 +40,7 @@ struct ClusterLayout {
   };
   std::map<int32_t, std::string> racks, addresses;  // of the live brokers
   std::set<int32_t> reluctant;  // brokers in maintenance or with a faulty disk, which may not get leadership back
+  std::map<int32_t, std::set<std::string>> slow_directories;  // by broker
   std::map<TopicPartition, PartitionReplicas> partitions;
   std::map<std::string, TopicZnode> topics;
   std::set<std::string> unreadable_topics;

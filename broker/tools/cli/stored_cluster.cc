@@ -12,6 +12,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
+#include "broker/tools/client/configs.h"
 #include "broker/tools/client/connection.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -74,8 +75,19 @@ class StoredClusterMonitor final : public BrokerMonitor {
       if (!address.has_value() || cancelled()) continue;
       const absl::Status status = kafka::KafkaConnection::Probe(*address, *security_, timeout_);
       if (!status.ok()) cluster->health.unreachable[id] = absl::StrCat(*address, ": ", status.message());
+      if (status.ok() && cluster->health.degraded.contains(id)) AskForMinInsync(id, *address, &cluster->health);
     }
     return skipped;
+  }
+
+  // Only the leader knows the value in its file. If it does not tell, its partitions count as under-replicated only.
+  void AskForMinInsync(int32_t leader, const std::string& address, kafka::ClusterHealth* health) const {
+    std::set<std::string> topics;
+    for (const auto& partition : health->degraded.at(leader)) topics.insert(partition.topic);
+    const auto connection = kafka::KafkaConnection::Open(address, *security_, timeout_);
+    if (!connection.ok()) return;
+    if (const auto values = kafka::DescribeMinInsync(**connection, topics); values.ok())
+      health->ApplyMinInsync(leader, *values);
   }
 
   BrokerReport ReportOf(const std::string& root, const kafka::ClusterHealth& health) const {
@@ -227,11 +239,14 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
       cluster.partitions[{topic.name, index++}] = std::move(info);
   }
   std::vector<client::ReadOperation> reads;
-  reads.reserve(cluster.partitions.size() + 1);
+  reads.reserve(cluster.partitions.size() + 2);
   for (const auto& [name, info] : cluster.partitions)
     reads.push_back(client::ReadOperation::Get(root + layout::PartitionStatePath(name)));
+  reads.push_back(client::ReadOperation::Get(root + std::string(layout::kClusterIdPath)));
   reads.push_back(client::ReadOperation::Get(root + std::string(layout::kControllerPath)));
   SYNOD_ASSIGN_OR_RETURN(const auto results, ReadEach(reads));
+  cluster.health.has_cluster_id =
+      cluster.brokers.empty() || results[cluster.partitions.size()].error != client::ErrorCode::kNoNode;
   cluster.health.has_controller =
       results.back().error == client::ErrorCode::kOk || results.back().error == client::ErrorCode::kNoAuth;
   cluster.controller = layout::DecodeController(results.back().data.value_or("")).value_or(broker::kNoBroker);

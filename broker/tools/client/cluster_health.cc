@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/topic_config.h"
 #include "coordinator/base/printable.h"
 
 namespace synod::kafka {
@@ -52,28 +53,49 @@ HealthVerdict HealthyVerdict(const ClusterHealth& cluster) {
   return verdict;
 }
 
-// Names one directory, an offline one if there is any.
+// Names the worst directory: a full one, or else an offline one.
 void AddLogDirFaults(const ClusterHealth& cluster, HealthVerdict* verdict) {
   constexpr size_t kMaxPathShown = 200;
+  constexpr const char* kStates[] = {"slow", "offline", "full"};
   std::string worst;
-  bool offline = false;
-  size_t count = 0;
+  size_t worst_rank = 0, count = 0;
+  bool refuses_records = false;
   for (const auto& [id, condition] : cluster.conditions) {
     for (const auto& [path, state] : condition.directories) {
-      if (++count > 1 && (offline || state != "offline")) continue;
-      offline = state == "offline";
+      const size_t rank = state == "full" ? 2 : state == "offline" ? 1 : 0;
+      refuses_records |= state == "full" && cluster.duties.contains(id) && cluster.duties.at(id).leads > 0;
+      if (++count > 1 && rank <= worst_rank) continue;
+      worst_rank = rank;
       worst = absl::StrCat("Log directory ", Printable(path.substr(0, kMaxPathShown)), " of broker ", id, " is ",
-                           offline ? "offline" : "slow");
+                           kStates[rank]);
     }
   }
   if (count == 0) return;
-  if (count > 1) absl::StrAppend(&worst, "; in all, ", count, " are slow or offline");
+  const bool full = worst_rank == 2;
+  if (full) absl::StrAppend(&worst, " and refuses records");
+  if (count > 1)
+    absl::StrAppend(&worst, "; in all, ", count, full ? " are full, slow or offline" : " are slow or offline");
   if (verdict->level == "ok") *verdict = {"warning", "All partitions have a leader.", ""};
+  if (refuses_records) verdict->level = "critical";
   absl::StrAppend(&verdict->summary, " ", worst, ".");
   // Otherwise the advice is about replicas, which the disk explains.
-  const bool brokers_missing = !cluster.Down().empty() || !cluster.unreachable.empty() || !cluster.has_controller;
-  verdict->advice = absl::StrCat(brokers_missing ? verdict->advice + " " : "",
-                                 "Run `synod broker disks`, and see docs/runbooks.md#slow-or-offline-log-directory.");
+  const bool brokers_missing =
+      !cluster.Down().empty() || !cluster.unreachable.empty() || !cluster.has_controller || !cluster.has_cluster_id;
+  verdict->advice =
+      absl::StrCat(brokers_missing ? verdict->advice + " " : "", "Run `synod broker disks`, and see docs/runbooks.md#",
+                   full ? "full-disk." : "slow-or-offline-log-directory.");
+}
+
+void AddRefusedWrites(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  if (cluster.below_min_insync > 0) {
+    verdict->level = "critical";
+    absl::StrAppend(&verdict->summary, " ", PartitionsAre(cluster.below_min_insync),
+                    " below min.insync.replicas, so writes with acks=all are refused.");
+  }
+  if (cluster.has_cluster_id) return;
+  *verdict = {"critical",
+              "The znode /cluster/id is missing, so the brokers cannot commit offsets, create topics or elect leaders.",
+              "See docs/runbooks.md#when-the-clusters-znodes-are-gone."};
 }
 
 void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
@@ -102,7 +124,9 @@ void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const
     const auto lags = [&](int32_t id) {
       return !ListsBroker(adding, id) && (!ListsBroker(in_sync, id) || !online.contains(id));
     };
-    under_replicated += std::any_of(replicas.begin(), replicas.end(), lags) ? 1 : 0;
+    if (std::none_of(replicas.begin(), replicas.end(), lags)) return;
+    ++under_replicated;
+    degraded[leader].push_back({topic, replicas.size() - std::min(adding.size(), replicas.size()), in_sync.size()});
     return;
   }
   ++without_leader;
@@ -114,6 +138,16 @@ void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const
     stranded = false;
   }
   if (stranded && stranded_topic.empty()) stranded_topic = topic;
+}
+
+void ClusterHealth::ApplyMinInsync(int32_t leader, const std::map<std::string, int32_t>& values) {
+  if (!degraded.contains(leader)) return;
+  for (const Degraded& partition : degraded.at(leader)) {
+    broker::TopicSettings settings;
+    if (values.contains(partition.topic)) settings.min_insync_replicas = std::max(values.at(partition.topic), 0);
+    const int32_t needed = broker::cluster::MinInsyncReplicas(settings, partition.replicas);
+    below_min_insync += partition.in_sync < static_cast<size_t>(needed) ? 1 : 0;
+  }
 }
 
 std::set<int32_t> ClusterHealth::Down() const {
@@ -134,6 +168,7 @@ std::set<int32_t> ClusterHealth::Stopped() const {
 
 HealthVerdict ClusterHealth::Assess() const {
   HealthVerdict verdict = AssessReplicas();
+  AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   return verdict;

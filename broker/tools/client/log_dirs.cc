@@ -37,7 +37,7 @@ absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool wi
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout) {
   const auto connection = KafkaConnection::Open(address, security, timeout);
-  auto usage = connection.ok() ? DescribeLogDirs(**connection) : connection.status();
+  auto usage = connection.ok() ? DescribeLogDirs(**connection, /*with_cordons=*/true) : connection.status();
   if (!usage.ok()) return absl::UnavailableError(absl::StrCat(address, ": ", usage.status().message()));
   return usage;
 }

@@ -34,8 +34,8 @@ struct LogDirUsage {
 // FailedPrecondition: the broker refused. `with_cordons` costs another request.
 absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons = false);
 
-// Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read. Unavailable on any
-// failure.
+// Asks the broker at host:port, with cordons. `timeout` limits each step: connecting, sending and every read.
+// Unavailable on any failure.
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout);
 

@@ -71,7 +71,8 @@ Json LogDirsJson(const Sizes& sizes, const kafka::BrokerConditions& conditions, 
   const auto directories = sizes.directories.find(id);
   if (directories == sizes.directories.end()) return list;
   for (const LogDirSummary& directory : directories->second) {
-    const bool slow = conditions.contains(id) && conditions.at(id).directories.contains(directory.path);
+    const bool slow = conditions.contains(id) && conditions.at(id).directories.contains(directory.path) &&
+                      conditions.at(id).directories.at(directory.path) == "slow";
     list.push_back({{"path", directory.path},
                     {"state", directory.offline ? "offline" : (slow ? "slow" : "online")},
                     {"replicas", directory.replicas},

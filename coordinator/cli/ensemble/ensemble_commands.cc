@@ -35,12 +35,18 @@ bool IsSuperseded(const absl::StatusOr<v1::StatusReply>& answer) {
   return answer.ok() && answer->role() == "superseded";
 }
 
+// It runs without data, so it does not vote. Its peers count it as down, and would advise starting it.
+bool IsEmptyServer(const absl::StatusOr<v1::StatusReply>& answer) {
+  return answer.ok() && answer->role() == "starting" && answer->last_index() == 0;
+}
+
 // What the servers that answered know about the rest of their ensemble.
 struct OtherMembers {
   size_t count = 0;
   size_t ready = 0;
   std::optional<uint32_t> leader;
   std::optional<std::vector<uint32_t>> down;  // of all members; nullopt: unknown
+  std::vector<uint32_t> lost_majority;        // the empty voters, if the others are no majority
   std::string notes;
 };
 
@@ -49,12 +55,20 @@ OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>
                                 const std::vector<client::Credential>& credentials,
                                 const std::vector<absl::StatusOr<v1::StatusReply>>& answers) {
   std::vector<std::string> asked;
-  std::set<uint32_t> answered;
+  std::vector<std::string> asked_last;
+  std::set<uint32_t> answered, empty;
   for (size_t i = 0; i < answers.size(); ++i) {
     if (!answers[i].ok()) continue;
     answered.insert(answers[i]->server_id());
-    if (!IsSuperseded(answers[i])) asked.insert(answers[i]->ready() ? asked.begin() : asked.end(), addresses[i]);
+    if (IsEmptyServer(answers[i])) {
+      empty.insert(answers[i]->server_id());
+      asked_last.push_back(addresses[i]);
+    } else if (!IsSuperseded(answers[i])) {
+      asked.insert(answers[i]->ready() ? asked.begin() : asked.end(), addresses[i]);
+    }
   }
+  const bool has_survivor = !asked.empty();
+  asked.insert(asked.end(), asked_last.begin(), asked_last.end());
   OtherMembers others;
   if (asked.empty() || !CheckOneEnsemble(addresses, answers).ok()) return others;
   const Interrupts interrupts;
@@ -66,9 +80,13 @@ OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>
   }
   if (overview->has_leader_id()) others.leader = overview->leader_id();
   others.down.emplace();
+  size_t voters = 0;
+  std::vector<uint32_t> empty_voters;
   for (const v1::ServerOverview& server : overview->servers()) {
     const bool down = server.role() == "unreachable";
-    if (down) others.down->push_back(server.id());
+    if (down && !empty.contains(server.id())) others.down->push_back(server.id());
+    voters += server.voter() ? 1 : 0;
+    if (server.voter() && empty.contains(server.id())) empty_voters.push_back(server.id());
     if (answered.contains(server.id())) continue;
     // An older release sends no report, but has a role only while it follows the leader.
     const bool ready = server.has_report() ? server.report().ready() : !down && overview->quorum();
@@ -79,9 +97,22 @@ OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>
     absl::StrAppend(&others.notes, "Server ", server.id(), " (peer address ", Printable(server.address()),
                     "), as the others see it: ", down ? "down or unreachable" : Printable(state), "\n");
   }
-  if (const v1::EnsembleHealth& health = overview->health(); health.level() != "ok")
+  if (has_survivor && !overview->quorum() && voters - empty_voters.size() <= voters / 2)
+    others.lost_majority = empty_voters;
+  if (const v1::EnsembleHealth& health = overview->health(); health.level() != "ok" && others.lost_majority.empty())
     absl::StrAppend(&others.notes, Printable(health.summary()), " ", Printable(health.advice()), "\n");
   return others;
+}
+
+std::string NoQuorumAdvice(const OtherMembers& others, bool all_answered) {
+  if (others.lost_majority.empty()) {
+    return all_answered ? "all are running, so if this lasts, check their logs and peer ports"
+                        : "start the servers that are down";
+  }
+  return absl::StrCat(others.lost_majority.size() == 1 ? "server " : "servers ",
+                      absl::StrJoin(others.lost_majority, ", "), others.lost_majority.size() == 1 ? " is" : " are",
+                      " running without data, and the others are no majority. If that data is lost, recover from a "
+                      "server that has its own: see docs/runbooks.md#lost-majority");
 }
 
 std::string StatusJson(const std::string& address, const absl::StatusOr<v1::StatusReply>& answer,
@@ -213,8 +244,8 @@ int Status(Environment& env) {
     env.io.err << "synod: none of " << total << " servers is ready, for the reasons above" << std::endl;
     return kExitUnavailable;
   }
-  env.io.err << "synod: no quorum: none of " << total << " servers is ready; start the servers that are down"
-             << std::endl;
+  env.io.err << "synod: no quorum: none of " << total << " servers is ready; "
+             << NoQuorumAdvice(others, answered == total) << std::endl;
   return kExitUnavailable;
 }
 

@@ -31,6 +31,22 @@ int SupplyDigestProperty(Gsasl* library, Gsasl_session* session, Gsasl_property 
   return gsasl_property_set(session, property, password->second.Reveal().c_str());
 }
 
+// Reads the quoted string at `*at`, and moves past it. GNU SASL knows no quoted pairs (RFC 2831, 7.2), so the result
+// has none. The library splits at commas after an even number of quotes, and strips all quotes from both ends of a
+// value. nullopt: the string is not closed, or the library would read another value.
+std::optional<std::string> RequoteDigestValue(std::string_view text, size_t* at) {
+  std::string value;
+  bool odd_quotes = false;
+  for (++*at; *at < text.size() && text[*at] != '"'; ++*at) {
+    if (text[*at] == '\\' && ++*at == text.size()) return std::nullopt;
+    if (text[*at] == ',' && odd_quotes) return std::nullopt;
+    odd_quotes ^= text[*at] == '"';
+    value.push_back(text[*at]);
+  }
+  if ((*at)++ == text.size() || value.starts_with('"') || value.ends_with('"')) return std::nullopt;
+  return absl::StrCat("\"", value, odd_quotes ? "\"\"" : "\"");
+}
+
 // The directives that the library knows, without white space between them, so that it cannot read the text otherwise
 // than we do. nullopt: the text is no list of NAME=VALUE and NAME="VALUE", or lacks the realm, which RFC 2831 requires
 // once the server has offered one. GNU SASL 2.2.0 crashes if it finds neither a charset nor a realm.
@@ -45,18 +61,17 @@ std::optional<std::string> CanonicalDigestResponse(std::string_view text) {
     at = text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-", at);
     if (at == std::string_view::npos || text[at] != '=') return std::nullopt;
     const std::string_view name = text.substr(start, at - start);
+    std::optional<std::string> value;
     if (text.substr(++at).starts_with('"')) {
-      at = text.find('"', at + 1);
-      if (at++ == std::string_view::npos) return std::nullopt;
+      value = RequoteDigestValue(text, &at);
     } else if (const size_t end = text.find_first_of(",\" \t\r\n", at); end != at && at < text.size()) {
+      value = std::string(text.substr(at, end - at));
       at = end;
-    } else {
-      return std::nullopt;
     }
-    if (at < text.size() && text[at] != ',') return std::nullopt;
+    if (!value || (at < text.size() && text[at] != ',')) return std::nullopt;
     if (std::find(kKnown.begin(), kKnown.end(), name) == kKnown.end()) continue;
     has_realm |= name == "realm";
-    canonical.append(canonical.empty() ? "" : ",").append(text.substr(start, at - start));
+    canonical.append(canonical.empty() ? "" : ",").append(name).append("=").append(*value);
   }
   if (!has_realm) return std::nullopt;
   return canonical;

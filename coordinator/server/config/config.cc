@@ -14,11 +14,19 @@
 #include "coordinator/server/config/config_completion.h"
 #include "coordinator/server/config/config_jvm_flags.h"
 #include "coordinator/server/config/config_keys.h"
+#include "coordinator/tls/unread_keys.h"
 
 namespace synod::server {
 namespace {
 
 using Verdict = runtime::KeyVerdict::Kind;
+
+// Whether the endpoint that a key of TlsKeys is meant for uses TLS.
+bool UsesTlsWith(const std::string& key, const ServerConfig& config) {
+  const ListenerSecurity& listeners = config.listener_security;
+  if (key.starts_with("ssl.quorum.")) return config.peer_tls.enabled() || listeners.admin.has_value();
+  return key.starts_with("metricsProvider.") ? listeners.metrics.has_value() : listeners.client.has_value();
+}
 
 class Parser {
  public:
@@ -75,6 +83,8 @@ class Parser {
     SYNOD_RETURN_IF_ERROR(CheckIgnoredJvmFlags(unread_, &raw_));
     for (auto [key, property] : raw_.tls_keys.unused()) {
       runtime::MarkUnknownKey(&property);
+      if (tls::NarrowsTrust(key, property.value) && UsesTlsWith(key, raw_.config))
+        return InvalidProperty(property, tls::kUnreadTrustKey);
       for (auto& [shown_key, shown_value] : raw_.config.given) {
         if (shown_key == property.key) shown_value = runtime::RedactedValue(property);
       }

@@ -43,7 +43,11 @@ bool IsObeyedAsFlag(const std::string& key) {
 bool AsksForProtection(const std::string& key, const std::string& value) {
   constexpr std::pair<const char*, const char*> kProtections[] = {{"enforce.auth.enabled", "true"},
                                                                   {"sessionRequireClientSASLAuth", "true"},
+                                                                  {"requireClientAuthScheme", "sasl"},
                                                                   {"sslQuorum", "true"},
+                                                                  {"quorum.auth.enableSasl", "true"},
+                                                                  {"quorum.auth.learnerRequireSasl", "true"},
+                                                                  {"quorum.auth.serverRequireSasl", "true"},
                                                                   {"admin.forceHttps", "true"},
                                                                   {"admin.needClientAuth", "true"},
                                                                   {"admin.enableServer", "false"},
@@ -52,6 +56,7 @@ bool AsksForProtection(const std::string& key, const std::string& value) {
   for (const auto& [protection, on] : kProtections) {
     if (key == protection) return absl::EqualsIgnoreCase(value, on);
   }
+  if (key == "enforce.auth.identities" || key == "adminUsers") return !value.empty();
   if (key.starts_with("authProvider.")) return !value.starts_with("org.apache.zookeeper.");
   return key == "4lw.commands.whitelist" && value != "*";
 }
@@ -68,10 +73,17 @@ absl::Status CheckJavaTlsDefaults(const Property& flag, const std::string& prefi
     return InvalidProperty(flag, absl::StrCat("every public certificate authority would be trusted; set ", prefix,
                                               "trustStore.location in this file"));
   }
+  const bool own_names = flag.key == property + "clientHostnameVerification" &&
+                         absl::EqualsIgnoreCase(flag.value, "true") && !settings.verify_client_host_name;
+  if (own_names || flag.key == property + "server.trustStore.location") {
+    return InvalidProperty(flag, absl::StrCat("more clients would be accepted than it asks for; set ",
+                                              CanonicalKey(flag.key), " in this file"));
+  }
   const bool revocation =
       flag.key == "com.sun.net.ssl.checkRevocation" || flag.key == property + "crl" || flag.key == property + "ocsp";
-  if (revocation && absl::EqualsIgnoreCase(flag.value, "true") && !raw.given.contains(prefix + "crl") &&
-      !raw.given.contains(prefix + "crl.location")) {
+  const bool asked =
+      (revocation && absl::EqualsIgnoreCase(flag.value, "true")) || flag.key == property + "crl.location";
+  if (asked && !raw.given.contains(prefix + "crl") && !raw.given.contains(prefix + "crl.location")) {
     return InvalidProperty(flag, absl::StrCat("revoked certificates would be accepted; set ", prefix, "crl.location"));
   }
   return absl::OkStatus();

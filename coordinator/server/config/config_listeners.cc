@@ -46,6 +46,22 @@ absl::Status TakeSecurePart(const roster::ServerLine& line, ListenerSecurity* se
   return absl::OkStatus();
 }
 
+// A listener only verifies clients, so PREFIX.server.trustStore.*, which names their authorities, replaces its trust
+// store.
+absl::StatusOr<tls::Settings> ReadListenerTls(const char* name, const std::string& prefix, RawConfig* raw) {
+  const std::string shared = prefix + "trustStore.", of_clients = prefix + "server.trustStore.";
+  const tls::Lookup lookup = raw->tls_keys.Lookup();
+  if (lookup(of_clients + "location").value_or("").empty()) return tls::ReadZooKeeperSettings(name, prefix, lookup);
+  const auto redirected = [&](const std::string& key) {
+    if (!key.starts_with(shared)) return lookup(key);
+    raw->tls_keys.Use(key);  // it is overridden, not misspelt
+    return lookup(of_clients + key.substr(shared.size()));
+  };
+  SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, tls::ReadZooKeeperSettings(name, prefix, redirected));
+  settings.trust_store.key = of_clients + "location";
+  return settings;
+}
+
 absl::Status CompleteClientTls(RawConfig* raw) {
   ServerConfig& config = raw->config;
   ListenerSecurity& security = config.listener_security;
@@ -56,7 +72,7 @@ absl::Status CompleteClientTls(RawConfig* raw) {
         "enforce.auth.schemes=x509 admits no client without TLS: set secureClientPort or client.portUnification");
   }
   config.external_acls = true;
-  SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, tls::ReadZooKeeperSettings("client", "ssl.", raw->tls_keys.Lookup()));
+  SYNOD_ASSIGN_OR_RETURN(tls::Settings settings, ReadListenerTls("client", "ssl.", raw));
   SYNOD_ASSIGN_OR_RETURN(settings.watch_files, ReadFlag("client.certReload", true, raw));
   settings.application_protocols = {"h2"};
   for (const char* key : {"outstandingHandshake.limit", "netty.server.outstandingHandshake.limit"}) {
@@ -103,7 +119,7 @@ absl::Status CompleteAdminTls(RawConfig* raw) {
     if (!raw->admin_need_client_auth) return absl::OkStatus();
     return absl::InvalidArgumentError("admin.needClientAuth requires HTTPS: set admin.forceHttps=true");
   }
-  SYNOD_ASSIGN_OR_RETURN(security.admin, tls::ReadZooKeeperSettings("admin", "ssl.quorum.", raw->tls_keys.Lookup()));
+  SYNOD_ASSIGN_OR_RETURN(security.admin, ReadListenerTls("admin", "ssl.quorum.", raw));
   if (raw->admin_need_client_auth && security.admin_plaintext_allowed) {
     WarnOfKey("admin.needClientAuth", "does not apply to plain HTTP requests; set admin.forceHttps=true", raw);
   }
@@ -120,7 +136,7 @@ absl::Status CompleteMetricsTls(RawConfig* raw) {
         "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider");
   }
   constexpr char kPrefix[] = "metricsProvider.ssl.", kNeed[] = "metricsProvider.ssl.need.client.auth";
-  SYNOD_ASSIGN_OR_RETURN(security.metrics, tls::ReadZooKeeperSettings("metrics", kPrefix, raw->tls_keys.Lookup()));
+  SYNOD_ASSIGN_OR_RETURN(security.metrics, ReadListenerTls("metrics", kPrefix, raw));
   SYNOD_ASSIGN_OR_RETURN(const bool need, ReadFlag(kNeed, true, raw));
   SYNOD_ASSIGN_OR_RETURN(const bool want, ReadFlag("metricsProvider.ssl.want.client.auth", true, raw));
   const bool http_named = raw->given.contains("metricsProvider.httpPort");

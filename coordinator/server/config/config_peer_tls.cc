@@ -18,6 +18,12 @@ absl::Status CompletePeerTls(RawConfig* raw) {
         std::string(peers.ssl_quorum ? "sslQuorum" : "portUnification") +
         "=true needs this server's key and certificate; set ssl.quorum.keyStore.location");
   }
+  if (const Property* store = raw->tls_keys.Use("ssl.quorum.server.trustStore.location");
+      store != nullptr && !store->value.empty() && store->value != settings.trust_store.path) {
+    return InvalidProperty(*store,
+                           "peers are verified with one trust store in both directions; put their authorities into "
+                           "ssl.quorum.trustStore.location, and remove this key");
+  }
   if (const Property* reload = raw->tls_keys.Use("sslQuorumReloadCertFiles")) {
     SYNOD_ASSIGN_OR_RETURN(settings.watch_files, runtime::ParseBoolean(*reload, runtime::Dialect::kZooKeeper));
   }

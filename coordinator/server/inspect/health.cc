@@ -75,7 +75,8 @@ Finding CheckOwnMembership(const EnsembleView& view) {
   if (view.own->role() != "starting" || view.leader) return std::nullopt;
   return HealthOf("critical", "This server has not joined an ensemble yet.",
                   "Start the other servers, and check that their server lines are the same and that their peer ports "
-                  "are reachable. See docs/runbooks.md#form-an-ensemble.");
+                  "are reachable. See docs/runbooks.md#form-an-ensemble. If it has lost its data, run `synod ensemble "
+                  "status` with all servers in --servers.");
 }
 
 Finding CheckQuorum(const EnsembleView& view) {
@@ -98,8 +99,8 @@ Finding CheckQuorum(const EnsembleView& view) {
                                " voters, and needs ", view.majority(), "."),
                   absl::StrCat("Start ", needed < down.size() ? absl::StrCat("at least ", needed, " of ") : "",
                                Named(down), ". If ", down.size() == 1 ? "it is" : "they are",
-                               " running, this server is cut off: check the network and the peer ports, and ask "
-                               "another server.",
+                               " running, the cause is lost data or the network: run `synod ensemble status` with all "
+                               "servers in --servers, and check the peer ports.",
                                kSeeMajority));
 }
 

@@ -141,6 +141,25 @@ TEST(DirectoryMove, RefusesUnknownPathsUnknownReplicasAndFullDisks) {
   EXPECT_EQ(cluster.Move("/b"), ErrorCode::kKafkaStorageError);
 }
 
+TEST(DirectoryMove, B12NeverFillsItsTarget) {
+  MovingReplica cluster(100);
+  sim::SimDisk& target = cluster.disk(1, 1);
+  const auto leave_free = [&](uint64_t bytes) {
+    target.SetCapacity(target.used_bytes() + bytes);
+    cluster.Run(absl::Seconds(2));
+  };
+  leave_free(100'000);
+  EXPECT_EQ(cluster.Move("/b"), ErrorCode::kKafkaStorageError);
+  leave_free(200'000);
+  cluster.Throttle("1000");
+  ASSERT_EQ(cluster.Move("/b"), ErrorCode::kNone);
+  leave_free(50'000);
+  cluster.Run(absl::Seconds(3));
+  EXPECT_TRUE(cluster.at(1).replicas->moves().all().empty()) << "something else has taken the room";
+  EXPECT_FALSE(cluster.at(1).replicas->directories().Find("/b")->log_files()->space()->full());
+  cluster.ExpectOneWholeCopy();
+}
+
 TEST(DirectoryMove, EmptyLeftoverInTheTargetIsRemoved) {
   MovingReplica cluster(1);
   cluster.Crash(1);

@@ -53,6 +53,16 @@ TEST_F(FullDiskTest, ALeaderRefusesWritesSurvivesARestartAndResumesAfterADeletio
   EXPECT_EQ(Write("next"), ErrorCode::kNone);
 }
 
+TEST_F(FullDiskTest, TheRegistrationNamesAFullDirectory) {
+  const auto reported = [this] { return cluster_.at(2).image.broker(BrokerId(1))->disks.directories; };
+  Create({1});
+  TakeAllSpace(1);
+  cluster_.Run(absl::Seconds(2));
+  EXPECT_EQ(reported()["/data"], "full");
+  Free(1);
+  EXPECT_TRUE(reported().empty());
+}
+
 TEST_F(FullDiskTest, AFollowerLeavesTheInSyncSetAndReturns) {
   Create({1, 2, 3});
   ASSERT_EQ(Write(), ErrorCode::kNone);

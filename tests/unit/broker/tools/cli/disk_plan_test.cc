@@ -5,8 +5,10 @@
 namespace synod::cli {
 namespace {
 
+constexpr int64_t kKept = 124;  // of a disk of 1,000 bytes
+
 kafka::LogDirUsage ThreeDisks() {
-  return {{{"/a", 900, 1000, {{{"t", 0}, 10}, {{"t", 1}, 60}, {{"t", 2}, 20}}}, {"/b", 100, 1000}, {"/c", 80, 1000}}};
+  return {{{"/a", 900, 1000, {{{"t", 0}, 10}, {{"t", 1}, 60}, {{"t", 2}, 20}}}, {"/b", kKept + 100, 1000}, {"/c", kKept + 80, 1000}}};
 }
 
 TEST(DiskPlan, TheLargestReplicaGoesWhereMostIsFree) {
@@ -36,6 +38,34 @@ TEST(DiskPlan, NothingMovesUnlessAllFitsIntoHealthyDirectories) {
     EXPECT_FALSE(PlanEmptying(usage, "/a", {}).ok());
     EXPECT_EQ(PlanEmptying(usage, "/b", {}).ok(), fault == &kafka::LogDir::cordoned) << "offline is not empty";
   }
+}
+
+TEST(DiskPlan, EmptyingLeavesRoomForProducers) {
+  kafka::LogDirUsage usage = ThreeDisks();
+  usage.directories[1].free_bytes = kKept + 59;
+  usage.directories[2].free_bytes = kKept + 59;
+  EXPECT_TRUE(absl::IsFailedPrecondition(PlanEmptying(usage, "/a", {}).status()));
+}
+
+TEST(DiskPlan, ANewReplicaGoesOnlyWhereItFits) {
+  kafka::LogDirUsage usage = ThreeDisks();
+  usage.directories[0].cordoned = true;
+  usage.directories[2].incoming[{"t", 2}] = 15;
+  LogDirRoom room(usage, {"/b"});
+  EXPECT_EQ(room.Take(70), "/c") << "the other one is slow";
+  EXPECT_EQ(room.Take(6), "/b") << "5 bytes are left, after the rest of t-2";
+  room.Reserve("/b", 50);
+  EXPECT_EQ(room.Take(45), std::nullopt);
+  EXPECT_EQ(room.Take(44), "/b");
+}
+
+TEST(DiskPlan, EmptyReplicasAreSpreadAndUnknownSpaceIsNoLimit) {
+  LogDirRoom room({{{"/a", 900, 1000}, {"/b", 800, 1000}}}, {});
+  EXPECT_EQ(room.Take(0), "/a");
+  EXPECT_EQ(room.Take(0), "/b");
+  kafka::LogDirUsage usage;
+  usage.directories.push_back({"/a"});
+  EXPECT_FALSE(LogDirRoom(usage, {}).known());
 }
 
 }  // namespace

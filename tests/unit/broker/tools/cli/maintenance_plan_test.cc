@@ -105,5 +105,32 @@ TEST(BrokerConditions, AFaultyDirectoryIsAWarningAndMaintenanceIsNot) {
   EXPECT_THAT(health.Assess().advice, ::testing::StartsWith("Run `synod broker disks`"));
 }
 
+TEST(BrokerConditions, AFullDirectoryIsCriticalIfItsBrokerLeads) {
+  kafka::ClusterHealth health;
+  health.online = {1, 2};
+  health.AddPartition("t", 1, {1, 2}, {1, 2});
+  health.conditions[2].directories = {{"/a", "offline"}, {"/b", "full"}};
+  EXPECT_EQ(health.Assess().level, "warning");
+  EXPECT_THAT(health.Assess().summary, ::testing::HasSubstr("/b of broker 2 is full and refuses records"));
+  EXPECT_THAT(health.Assess().advice, ::testing::EndsWith("#full-disk."));
+  health.conditions[1].directories = {{"/a", "full"}};
+  EXPECT_EQ(health.Assess().level, "critical");
+}
+
+TEST(BrokerConditions, TooFewReplicasInSyncAreCritical) {
+  const auto level = [](const std::vector<int32_t>& adding, const std::map<std::string, int32_t>& min_insync) {
+    kafka::ClusterHealth health;
+    health.online = {1, 2, 3};
+    health.AddPartition("t", 1, {1, 2, 3}, {1}, adding);
+    health.ApplyMinInsync(1, min_insync);
+    return health.Assess().level;
+  };
+  EXPECT_EQ(level({}, {}), "critical");
+  EXPECT_EQ(level({}, {{"t", 1}}), "warning");
+  EXPECT_EQ(level({3}, {}), "warning") << "of two replicas, one is enough by default";
+  EXPECT_EQ(level({3}, {{"t", 2}}), "critical");
+  EXPECT_EQ(level({2, 3}, {{"t", 2}}), "ok");
+}
+
 }  // namespace
 }  // namespace synod::cli
