@@ -41,10 +41,15 @@ std::optional<size_t> ControlGroupCores(const std::string& root) {
     if (fields.size() != 3 || !fields[2].starts_with('/')) continue;
     const bool unified = fields[1].empty();
     if (!unified && absl::StrCat(",", fields[1], ",").find(",cpu,") == std::string::npos) continue;
+    // In version 1 the directory may name the controllers in another order; "cpu" is then a link to it.
+    std::vector<std::string> mounts = {fields[1]};
+    if (!unified) mounts.emplace_back("cpu");
     // A container may see its own group at the top, under a path that names the host's.
     for (std::string path = fields[2];; path.resize(path.rfind('/'))) {
-      const auto cores = QuotaCores(absl::StrCat(root, "/sys/fs/cgroup/", fields[1], path), unified);
-      if (cores.has_value()) lowest = std::min(*cores, lowest.value_or(SIZE_MAX));
+      for (const std::string& mount : mounts) {
+        const auto cores = QuotaCores(absl::StrCat(root, "/sys/fs/cgroup/", mount, path), unified);
+        if (cores.has_value()) lowest = std::min(*cores, lowest.value_or(SIZE_MAX));
+      }
       if (path.empty()) break;
     }
   }

@@ -43,6 +43,14 @@ TEST_F(ControlGroupTest, AContainerOfVersionOneSeesItsGroupAtTheTop) {
   EXPECT_EQ(ControlGroupCores(root_), 1U);
 }
 
+TEST_F(ControlGroupTest, VersionOneMayListTheControllersInAnotherOrderThanTheirDirectory) {
+  Write("/proc/self/cgroup", "4:cpuacct,cpu:/a\n");
+  Write("/sys/fs/cgroup/cpu,cpuacct/a/cpu.cfs_period_us", "100000\n");
+  Write("/sys/fs/cgroup/cpu,cpuacct/a/cpu.cfs_quota_us", "100000\n");
+  std::filesystem::create_directory_symlink("cpu,cpuacct", root_ + "/sys/fs/cgroup/cpu");
+  EXPECT_EQ(ControlGroupCores(root_), 1U);
+}
+
 TEST(UsableCores, TheVariableOverridesTheAffinity) {
   cpu_set_t before, one;
   ASSERT_EQ(sched_getaffinity(0, sizeof before, &before), 0);
