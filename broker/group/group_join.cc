@@ -16,6 +16,8 @@ namespace {
 constexpr absl::Duration kNewMemberPatience = absl::Minutes(5);
 // Clients offer one or two ways to share the partitions. All members' are compared with each other.
 constexpr size_t kProtocolsMax = 100;
+// While only absent static members are left, rounds repeat. With a rebalance timeout of 0 they would spin the timer.
+constexpr absl::Duration kRepeatedRoundMin = absl::Seconds(1);
 
 void Park(Member* member, absl::Duration now, JoinReply reply) {
   member->join = std::move(reply);
@@ -199,7 +201,7 @@ void Group::CompleteRound(absl::Duration now) {
     return Save({});
   }
   if (first_joined.empty()) {
-    round_.emplace(now, members_.LongestRebalanceTimeout());
+    round_.emplace(now, std::max(members_.LongestRebalanceTimeout(), kRepeatedRoundMin));
     return;
   }
   if (const Member* const leader = members_.Find(leader_); leader == nullptr || !leader->join) leader_ = first_joined;

@@ -34,6 +34,23 @@ struct StaticGroup : GroupHarness {
   }
 };
 
+TEST(StaticMember, OneThatIsAbsentWithARebalanceTimeoutOfZeroDoesNotSpinTheTimer) {
+  GroupHarness t;
+  Generation stored{.number = 1, .protocol_type = "consumer", .protocol = "range", .leader = "a"};
+  for (const std::string id : {"a", "b"}) {
+    stored.members.push_back(
+        {.identity = {id, id}, .session_timeout = absl::Seconds(10), .protocols = {{"range", "m"}}});
+  }
+  t.group = std::make_unique<Group>(&t.options, &t.random, stored, t.now);
+  ASSERT_EQ(t.group->Leave({"b", "b"}, t.now), ErrorCode::kNone);
+  for (int ticks = 0; t.group->state() != GroupState::kEmpty; ++ticks) {
+    ASSERT_LT(ticks, 20);
+    t.now = t.group->next_tick();
+    t.group->Tick(t.now);
+    t.Settle();
+  }
+}
+
 TEST(StaticMember, ARestartTakesItsPlaceWithoutARound) {
   StaticGroup t;
   const auto back = t.Join(t.Static(t.other_instance));
