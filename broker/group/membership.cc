@@ -1,6 +1,7 @@
 #include "broker/group/membership.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,7 +12,25 @@
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::group {
+
+// What the consumer groups of one broker share. It lives as long as any of its groups.
+struct SharedAssignment {
+  explicit SharedAssignment(Executor* loop) : slices(loop) {}
+  WorkSlices slices;
+  RegexCache regexes;
+};
+
 namespace {
+
+std::shared_ptr<SharedAssignment> SharedAssignmentOf(const GroupWorld* world) {
+  // Tests and the simulator run several brokers on one thread.
+  thread_local std::map<const GroupWorld*, std::weak_ptr<SharedAssignment>> by_world;
+  std::erase_if(by_world, [](const auto& entry) { return entry.second.expired(); });
+  if (std::shared_ptr<SharedAssignment> existing = by_world[world].lock()) return existing;
+  auto created = std::make_shared<SharedAssignment>(world->executor);
+  by_world[world] = created;
+  return created;
+}
 
 // Answers in a turn of the loop of its own: the connection may then begin the next request while the state is whole.
 template <typename Answer>
@@ -25,6 +44,7 @@ absl::AnyInvocable<void(Answer)> Later(Executor* executor, absl::AnyInvocable<vo
 
 Membership::Membership(const GroupWorld* world, std::string name, Owner owner, StoredGroup* stored)
     : world_(world),
+      shared_(SharedAssignmentOf(world)),
       name_(std::move(name)),
       owner_(std::move(owner)),
       parts_(std::move(stored->parts)),
@@ -59,11 +79,16 @@ void Membership::LoadConsumer(ConsumerState state, StoredGroup* stored) {
   // After a restore its members may hold other partitions than are stored, so all of them rejoin (K13).
   if (const cluster::ImageHistory& history = world_->image->history(); state.history != history.id)
     state = {std::max(state.epoch + 1, history.CounterFloor()), next_number_++};
-  consumer_ = std::make_unique<ConsumerGroup>(world_->options, world_->image, name_, state, &next_number_);
+  StartConsumer(state);
   for (auto& [number, record] : stored->members) {
     if (!record || record->set != state.set || !consumer_->Restore(number, *std::move(record), now()))
       SaveMember({number});
   }
+}
+
+void Membership::StartConsumer(const ConsumerState& state) {
+  consumer_ = std::make_unique<ConsumerGroup>(world_->options, world_->image, &shared_->slices, &shared_->regexes,
+                                              name_, state, &next_number_);
 }
 
 void Membership::StartClassic(Generation generation) {
@@ -79,7 +104,7 @@ absl::Status Membership::BecomeConsumer() {
   SYNOD_ASSIGN_OR_RETURN(std::vector<MemberRecord> members,
                          ToConsumerMembers(*world_->options, *world_->image, *classic_, state));
   std::exchange(classic_, nullptr)->End(ErrorCode::kRebalanceInProgress);
-  consumer_ = std::make_unique<ConsumerGroup>(world_->options, world_->image, name_, state, &next_number_);
+  StartConsumer(state);
   for (MemberRecord& member : members) {
     SaveMember({next_number_, EncodeMember(member)});
     const bool added = consumer_->Restore(next_number_++, std::move(member), now());
@@ -216,6 +241,7 @@ void Membership::Settle() {
   }
   journal_.Flush();
   SetTimer();
+  if (consumer_ && consumer_->assigning()) AwaitSlice();
 }
 
 void Membership::SaveClassic(Generation generation) {
@@ -300,6 +326,15 @@ void Membership::SetTimer() {
   }));
 }
 
+void Membership::AwaitSlice() {
+  if (std::exchange(awaits_slice_, true)) return;
+  shared_->slices.Await(scope_.Bind([this] {
+    awaits_slice_ = false;
+    if (consumer_) consumer_->AssignIfDue(now());
+    Settle();
+  }));
+}
+
 void Membership::CheckInvariants(bool writing) const {
   SYNOD_CHECK((classic_ == nullptr) != (consumer_ == nullptr)) << name_;
   SYNOD_CHECK_EQ(ended(), ended_with_ != ErrorCode::kNone) << name_;
@@ -310,6 +345,7 @@ void Membership::CheckInvariants(bool writing) const {
     SYNOD_CHECK(writing || !classic_->saving()) << name_;
   } else {
     consumer_->CheckInvariants();
+    SYNOD_CHECK(awaits_slice_ || !consumer_->assigning()) << name_;
     SYNOD_CHECK_EQ(stored_epoch_, consumer_->epoch()) << name_;
   }
   SYNOD_CHECK_LE(timer_at_, classic_ ? classic_->next_tick() : consumer_->next_tick()) << name_;

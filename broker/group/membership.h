@@ -21,6 +21,8 @@
 
 namespace synod::broker::group {
 
+struct SharedAssignment;
+
 // Loop thread only. Replies come in a later turn of the loop.
 class Membership {
  public:
@@ -63,6 +65,7 @@ class Membership {
  private:
   absl::Duration now() const { return world_->clock->Monotonic(); }
   void LoadConsumer(ConsumerState state, StoredGroup* stored);
+  void StartConsumer(const ConsumerState& state);
   void StartClassic(Generation generation);
   absl::Status BecomeConsumer();
   void BecomeClassic();
@@ -75,11 +78,13 @@ class Membership {
   void SaveMember(ConsumerGroup::Unsaved member);
   void DeleteRetired();
   void SetTimer();
+  void AwaitSlice();
   // Sends the answer of a consumer group once it is durable. `confirm`: only if this broker still owns the group.
   template <typename Answer>
   void ReplyWhenStored(Answer answer, bool confirm, absl::AnyInvocable<void(Answer)> reply);
 
   const GroupWorld* const world_;
+  const std::shared_ptr<SharedAssignment> shared_;
   const std::string name_;
   const Owner owner_;
   std::shared_ptr<Group> classic_;  // shared with its open saves
@@ -92,6 +97,7 @@ class Membership {
   int64_t empty_since_ms_ = 0;
   ErrorCode ended_with_ = ErrorCode::kNone;
   absl::Duration timer_at_ = absl::InfiniteDuration();
+  bool awaits_slice_ = false;
   TaskScope scope_;
 };
 

@@ -1,8 +1,9 @@
-// The server-side assignors. Pure functions; topics and members are indexes.
+// The server-side assignors. Pure; topics and members are indexes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 namespace synod::broker::group {
@@ -16,10 +17,18 @@ struct AssignmentProblem {
   std::vector<std::vector<size_t>> owners;
 };
 
+// Solves one problem, which outlives it, in short steps.
+class Assignor {
+ public:
+  virtual ~Assignor() = default;
+  // Adds its work (work_slices.h) to `work`. False: nothing was left to do.
+  virtual bool Step(size_t* work) = 0;
+};
+
 // With one subscription, counts differ by at most one, and as few partitions move as possible. With several, no single
 // move would improve the balance, unless a bound on the work was reached first.
-void AssignUniformly(AssignmentProblem* problem);
+std::unique_ptr<Assignor> MakeUniformAssignor(AssignmentProblem* problem);
 // Each topic is cut into ranges in the order of its members, so that equal topics are co-partitioned.
-void AssignRanges(AssignmentProblem* problem);
+std::unique_ptr<Assignor> MakeRangeAssignor(AssignmentProblem* problem);
 
 }  // namespace synod::broker::group

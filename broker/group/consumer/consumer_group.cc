@@ -12,21 +12,28 @@ absl::Duration FirstDeadline(const ConsumerMember& member) {
   return std::min({member.expires, member.revoke_by, member.rejoin_by});
 }
 
+bool ShareATopic(const std::set<std::string>& a, const std::set<std::string>& b) {
+  if (a.size() > b.size()) return ShareATopic(b, a);
+  return std::ranges::any_of(a, [&b](const std::string& topic) { return b.contains(topic); });
+}
+
 ErrorCode StaleEpochError(const ConsumerMember& member) {
   return member.classic() ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
 }
 
 }  // namespace
 
-ConsumerGroup::ConsumerGroup(const BrokerOptions* options, const cluster::ClusterImage* image, std::string name,
-                             const ConsumerState& state, uint64_t* next_number)
+ConsumerGroup::ConsumerGroup(const BrokerOptions* options, const cluster::ClusterImage* image, WorkSlices* slices,
+                             RegexCache* regexes, std::string name, const ConsumerState& state, uint64_t* next_number)
     : options_(options),
       image_(image),
+      slices_(slices),
       name_(std::move(name)),
       set_(state.set),
       next_number_(next_number),
       epoch_(state.epoch),
-      target_epoch_(state.epoch) {}
+      target_epoch_(state.epoch),
+      matches_(image, regexes) {}
 
 bool ConsumerGroup::Restore(uint64_t number, MemberRecord record, absl::Duration now) {
   if (record.epoch > epoch_) return false;  // the group's epoch is stored before any member gets it
@@ -34,7 +41,7 @@ bool ConsumerGroup::Restore(uint64_t number, MemberRecord record, absl::Duration
   if (member == nullptr) return false;
   member->unstored_epoch = epoch_;
   SetDeadlines(member, now);
-  target_outdated_ = true;
+  target_outdated_ = rights_changed_ = true;
   return true;
 }
 
@@ -52,7 +59,7 @@ void ConsumerGroup::Update(ConsumerMember* member, MemberProfile profile) {
   if (profile.subscription != member->subscription) RaiseEpoch();
   if (options_->authorizer &&
       (profile.principal != member->principal || profile.facts.client_host != member->facts.client_host)) {
-    target_outdated_ = true;
+    target_outdated_ = rights_changed_ = true;
     next_assignment_ = -absl::InfiniteDuration();  // G8: its target was computed for other rights
   }
   member->changed |= std::exchange(member->away, false);
@@ -63,6 +70,9 @@ void ConsumerGroup::Update(ConsumerMember* member, MemberProfile profile) {
 void ConsumerGroup::Reconcile(ConsumerMember* member, int32_t shown_epoch, const Partitions* owned,
                               absl::Duration now) {
   AssignIfDue(now);
+  // G8 cannot wait for the next target.
+  if (rights_changed_ && DropForbiddenTopics(*options_, *image_, member))
+    PublishTarget(/*changed=*/true, /*current=*/false);
   if (owned != nullptr) roster_.Release(member, *owned);
   if (member->epoch != target_epoch_) Roster::Revoke(member);
   if (owned != nullptr) roster_.Release(member, *owned);  // it may never have taken them
@@ -109,20 +119,33 @@ void ConsumerGroup::RaiseEpoch() {
   target_outdated_ = roster_.size() > 0;
   if (target_outdated_) return;
   target_epoch_ = epoch_;
+  computation_ = nullptr;
   matches_.Prune(roster_);
 }
 
 void ConsumerGroup::AssignIfDue(absl::Duration now) {
-  if (!target_outdated_ || now < next_assignment_) return;
-  target_outdated_ = false;
-  next_assignment_ = now + settings().assignment_interval;
-  if (ComputeTargets(*options_, *image_, &matches_, &roster_)) {
-    if (epoch_ == target_epoch_) ++epoch_;
-    events_.push_back({.kind = "target assignment changed",
-                       .detail = absl::StrCat("epoch ", epoch_, ", ", roster_.size(), " members, assignor ",
-                                              ChooseAssignor(*options_, roster_))});
+  if (!assigning()) {
+    if (!target_outdated_ || now < next_assignment_) return;
+    target_outdated_ = false;
+    next_assignment_ = now + settings().assignment_interval;
+    computation_ = std::make_unique<TargetComputation>(options_, image_, &matches_, &roster_);
+    computation_epoch_ = epoch_;
   }
+  // A change does not restart the computation, or a busy group would never get a target.
+  if (!slices_->Run([this](size_t* work) { return computation_->Step(work); })) return;
+  const bool changed = std::exchange(computation_, nullptr)->Apply();
+  if (!target_outdated_) rights_changed_ = false;
+  PublishTarget(changed, /*current=*/!target_outdated_ || epoch_ == computation_epoch_);
+  if (!changed) return;
+  events_.push_back({.kind = "target assignment changed",
+                     .detail = absl::StrCat("epoch ", target_epoch_, ", ", roster_.size(), " members, assignor ",
+                                            ChooseAssignor(*options_, roster_))});
+}
+
+void ConsumerGroup::PublishTarget(bool changed, bool current) {
+  if (changed && epoch_ == target_epoch_) ++epoch_;
   target_epoch_ = epoch_;
+  if (!current) ++epoch_;
 }
 
 ErrorCode ConsumerGroup::MayCommit(const Commit& commit) {
@@ -156,12 +179,15 @@ ErrorCode ConsumerGroup::MayFetch(std::string_view member_id, int32_t epoch) {
 
 void ConsumerGroup::OnImage(const cluster::ImageDelta& delta) {
   matches_.OnTopics(delta.topics);
-  if (delta.acls) next_assignment_ = -absl::InfiniteDuration();  // G8
-  target_outdated_ |= std::ranges::any_of(roster_.all(), [&delta](const auto& entry) {
+  if (delta.acls) {  // G8
+    next_assignment_ = -absl::InfiniteDuration();
+    rights_changed_ = true;
+  }
+  if (target_outdated_) return;
+  target_outdated_ = std::ranges::any_of(roster_.all(), [&delta](const auto& entry) {
     const Subscription& subscription = entry.second.subscription;
-    return delta.acls || std::ranges::any_of(delta.topics, [&subscription](const std::string& topic) {
-             return !subscription.regex.empty() || subscription.topics.contains(topic);
-           });
+    return delta.acls || (!delta.topics.empty() && !subscription.regex.empty()) ||
+           ShareATopic(delta.topics, subscription.topics);
   });
 }
 
@@ -183,7 +209,7 @@ void ConsumerGroup::Tick(absl::Duration now) {
 }
 
 absl::Duration ConsumerGroup::next_tick() const {
-  return target_outdated_ ? std::min(first_deadline_, next_assignment_) : first_deadline_;
+  return target_outdated_ && !assigning() ? std::min(first_deadline_, next_assignment_) : first_deadline_;
 }
 
 bool ConsumerGroup::HasReachedTarget(const ConsumerMember& member) const {
@@ -191,13 +217,15 @@ bool ConsumerGroup::HasReachedTarget(const ConsumerMember& member) const {
          member.assigned.size() == member.target.size();
 }
 
-std::set<std::string> ConsumerGroup::SubscribedTopics() {
+std::set<std::string> ConsumerGroup::SubscribedTopics() const {
   std::set<std::string> topics;
   std::set<std::string_view> regexes;
+  const Subscription* last = nullptr;
   for (const auto& [number, member] : roster_.all()) {
-    topics.insert(member.subscription.topics.begin(), member.subscription.topics.end());
-    if (regexes.insert(member.subscription.regex).second)
-      topics.merge(std::set(matches_.Of(*image_, member.subscription.regex)));
+    if (last != nullptr && *last == member.subscription) continue;
+    last = &member.subscription;
+    topics.insert(last->topics.begin(), last->topics.end());
+    if (regexes.insert(last->regex).second) matches_.AddPossibleMatches(last->regex, &topics);
   }
   return topics;
 }
@@ -215,7 +243,8 @@ std::string_view ConsumerGroup::state_name() const {
 
 void ConsumerGroup::CheckInvariants() const {
   roster_.CheckInvariants();
-  SYNOD_CHECK(target_epoch_ == epoch_ || target_outdated_) << name_ << ": no target is due for epoch " << epoch_;
+  SYNOD_CHECK(target_epoch_ == epoch_ || target_outdated_ || assigning())
+      << name_ << ": no target is due for epoch " << epoch_;
   SYNOD_CHECK(unsaved_.empty()) << name_;
   for (const auto& [number, member] : roster_.all()) {
     SYNOD_CHECK_EQ(member.set, set_) << member.id();

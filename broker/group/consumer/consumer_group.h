@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,8 +14,10 @@
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/group_settings.h"
+#include "broker/group/consumer/regexes.h"
 #include "broker/group/consumer/roster.h"
 #include "broker/group/consumer/targets.h"
+#include "broker/group/consumer/work_slices.h"
 #include "broker/group/requests.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
@@ -27,8 +30,8 @@ inline constexpr size_t kMaxMemberBytes = 480 << 10;
 class ConsumerGroup {
  public:
   // The pointers outlive it. New members take their numbers from `next_number`.
-  ConsumerGroup(const BrokerOptions* options, const cluster::ClusterImage* image, std::string name,
-                const ConsumerState& state, uint64_t* next_number);
+  ConsumerGroup(const BrokerOptions* options, const cluster::ClusterImage* image, WorkSlices* slices,
+                RegexCache* regexes, std::string name, const ConsumerState& state, uint64_t* next_number);
   // Adds a member that was stored or converted, with full timeouts. False: it conflicts with another, or is ahead of
   // the group.
   bool Restore(uint64_t number, MemberRecord record, absl::Duration now);
@@ -54,6 +57,10 @@ class ConsumerGroup {
   // Removes members that missed a deadline, and computes a target that is due.
   void Tick(absl::Duration now);
   absl::Duration next_tick() const;
+  // Begins or continues a target that is due, as far as the current slice allows.
+  void AssignIfDue(absl::Duration now);
+  // A target is partly computed: the owner calls AssignIfDue in a later slice. Members keep the last one meanwhile.
+  bool assigning() const { return computation_ != nullptr; }
 
   struct Unsaved {
     uint64_t number = 0;
@@ -67,7 +74,8 @@ class ConsumerGroup {
   uint64_t set() const { return set_; }
   bool HasReachedTarget(const ConsumerMember& member) const;
   bool stable() const;
-  std::set<std::string> SubscribedTopics();
+  // Includes the topics that a regex has not been matched against yet.
+  std::set<std::string> SubscribedTopics() const;
   // Empty, Assigning, Reconciling or Stable.
   std::string_view state_name() const;
   Roster& roster() { return roster_; }
@@ -81,11 +89,13 @@ class ConsumerGroup {
 
  private:
   void RaiseEpoch();
-  void AssignIfDue(absl::Duration now);
+  // `current`: the target is that of the present members and subscriptions.
+  void PublishTarget(bool changed, bool current);
   void SetDeadlines(ConsumerMember* member, absl::Duration now);
 
   const BrokerOptions* const options_;
   const cluster::ClusterImage* const image_;
+  WorkSlices* const slices_;
   const std::string name_;
   const uint64_t set_;
   uint64_t* const next_number_;
@@ -93,7 +103,10 @@ class ConsumerGroup {
   int32_t target_epoch_;
   Roster roster_;
   RegexMatches matches_;
-  bool target_outdated_ = false;
+  std::unique_ptr<TargetComputation> computation_;
+  int32_t computation_epoch_ = 0;  // the group's, when that began
+  bool target_outdated_ = false;   // since the last computation began
+  bool rights_changed_ = false;    // a target may have topics that its member may not describe
   absl::Duration next_assignment_ = -absl::InfiniteDuration();  // at the earliest
   absl::Duration first_deadline_ = absl::InfiniteDuration();    // no member has an earlier one
   std::vector<Unsaved> unsaved_;

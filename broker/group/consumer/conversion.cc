@@ -61,7 +61,8 @@ absl::StatusOr<std::vector<MemberRecord>> ToConsumerMembers(const BrokerOptions&
 
 bool ShouldBecomeClassic(const ConsumerGroup& group) {
   const Roster& roster = group.roster();
-  return roster.only_classic() && roster.size() > 0 && group.options().consumer_groups.downgrade &&
+  return roster.only_classic() && roster.size() > 0 && !group.assigning() &&
+         group.options().consumer_groups.downgrade &&
          roster.size() <= static_cast<size_t>(group.options().group_max_size) &&
          std::ranges::all_of(roster.all(), [&group](const auto& entry) {
            return entry.second.epoch == group.epoch() && entry.second.revoking.empty();

@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/group/consumer/targets.h"
+#include "broker/group/consumer/regexes.h"
 
 namespace synod::broker::group {
 namespace {

@@ -1,29 +1,20 @@
 #include "broker/group/consumer/targets.h"
 
 #include <algorithm>
-#include <map>
+#include <set>
 #include <utility>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
 #include "broker/access/authorizer.h"
 #include "broker/cluster/offsets_topic.h"
-#include "broker/group/consumer/assignors.h"
-#include "re2/re2.h"
 
 namespace synod::broker::group {
 namespace {
 
-// Each regex is matched against all topics, on the loop.
-constexpr size_t kRegexBytesMax = 8192;
-constexpr size_t kRegexesMax = 32;
-constexpr int kRegexProgramMax = 10'000;
+// In place of a member's subscription, while its regex is being matched.
+constexpr size_t kUnresolved = SIZE_MAX;
 
-RE2::Options RegexOptions() {
-  RE2::Options options(RE2::Quiet);
-  options.set_max_mem(2 << 20);
-  options.set_never_capture(true);
-  return options;
+bool IsResolving(const AssignmentProblem& problem) {
+  return !problem.members.empty() && problem.members.back() == kUnresolved;
 }
 
 bool MayDescribe(const BrokerOptions& options, const cluster::ClusterImage& image, const access::Subject& subject,
@@ -33,73 +24,13 @@ bool MayDescribe(const BrokerOptions& options, const cluster::ClusterImage& imag
           access::Bit(access::AclOperation::kDescribe)) != 0;
 }
 
-// Numbers the topics and the distinct sets of them that members may read.
-class TopicResolver {
- public:
-  TopicResolver(const BrokerOptions* options, const cluster::ClusterImage* image, RegexMatches* matches)
-      : options_(options), image_(image), matches_(matches) {}
-
-  // An index of `subscriptions`.
-  size_t Resolve(const MemberProfile& member) {
-    // Members are mostly alike.
-    const bool alike = last_ != nullptr && last_->subscription == member.subscription &&
-                       (!options_->authorizer ||
-                        (last_->principal == member.principal && last_->facts.client_host == member.facts.client_host));
-    if (alike) return last_index_;
-    const auto [it, is_new] = subscription_indexes_.try_emplace(TopicsOf(member), subscriptions.size());
-    if (is_new) subscriptions.push_back(it->first);
-    last_ = &member;
-    return last_index_ = it->second;
-  }
-
-  std::vector<const cluster::TopicInfo*> topics;
-  std::map<TopicId, size_t> topic_indexes;
-  std::vector<std::vector<size_t>> subscriptions;
-
- private:
-  std::vector<size_t> TopicsOf(const MemberProfile& member) {
-    const access::Subject subject = access::Subject::Of(member.principal, member.facts.client_host);
-    std::set<size_t> indexes;
-    for (const auto* names : {&member.subscription.topics, &matches_->Of(*image_, member.subscription.regex)}) {
-      for (const std::string& name : *names) {
-        const cluster::TopicInfo* const info = cluster::ReadableTopic(*image_, name);
-        if (info == nullptr || info->deleting) continue;
-        if (!member.principal.empty() && !MayDescribe(*options_, *image_, subject, name)) continue;
-        const auto [it, is_new] = topic_indexes.try_emplace(info->id, topics.size());
-        if (is_new) topics.push_back(info);
-        indexes.insert(it->second);
-      }
-    }
-    return {indexes.begin(), indexes.end()};
-  }
-
-  const BrokerOptions* const options_;
-  const cluster::ClusterImage* const image_;
-  RegexMatches* const matches_;
-  std::map<std::vector<size_t>, size_t> subscription_indexes_;
-  const MemberProfile* last_ = nullptr;
-  size_t last_index_ = 0;
-};
+bool MayDescribe(const BrokerOptions& options, const cluster::ClusterImage& image, const access::Subject& subject,
+                 const TopicId& id) {
+  std::string name;
+  return cluster::ReadableTopic(image, id, &name) == nullptr || MayDescribe(options, image, subject, name);
+}
 
 }  // namespace
-
-std::string RegexProblem(const std::string& regex, const Roster& roster) {
-  if (regex.empty()) return "";
-  if (regex.size() > kRegexBytesMax)
-    return absl::StrCat("the topic regex has ", regex.size(), " bytes; shorten it to ", kRegexBytesMax);
-  std::set<std::string_view> used;
-  for (const auto& [number, member] : roster.all()) {
-    if (member.subscription.regex == regex) return "";
-    if (!member.subscription.regex.empty()) used.insert(member.subscription.regex);
-  }
-  if (used.size() >= kRegexesMax)
-    return absl::StrCat("the group already uses ", kRegexesMax, " different topic regexes; use one of them");
-  const RE2 compiled(regex, RegexOptions());
-  if (!compiled.ok()) return absl::StrCat("the topic regex `", regex, "` is not valid RE2 syntax: ", compiled.error());
-  if (compiled.ProgramSize() > kRegexProgramMax)
-    return absl::StrCat("the topic regex `", regex, "` is too complex; use fewer counted repetitions");
-  return "";
-}
 
 const std::string& ChooseAssignor(const BrokerOptions& options, const Roster& roster) {
   return *std::ranges::max_element(options.consumer_groups.assignors, {}, [&roster](const std::string& name) {
@@ -108,75 +39,115 @@ const std::string& ChooseAssignor(const BrokerOptions& options, const Roster& ro
   });
 }
 
-const std::set<std::string>& RegexMatches::Of(const cluster::ClusterImage& image, const std::string& regex) {
-  const auto [it, is_new] = entries_.try_emplace(regex);
-  Entry& entry = it->second;
-  if (is_new && !regex.empty()) {
-    for (const auto& [name, info] : image.topics()) entry.untested.insert(entry.untested.end(), name);
-  }
-  if (entry.untested.empty()) return entry.matches;
-  const RE2 compiled(regex, RegexOptions());
-  for (const std::string& name : std::exchange(entry.untested, {})) {
-    entry.matches.erase(name);
-    if (image.topic(name) != nullptr && RE2::FullMatch(name, compiled)) entry.matches.insert(name);
-  }
-  return entry.matches;
-}
-
-void RegexMatches::OnTopics(const std::set<std::string>& names) {
-  for (auto& [regex, entry] : entries_) {
-    if (!regex.empty()) entry.untested.insert(names.begin(), names.end());
-  }
-}
-
-void RegexMatches::Prune(const Roster& roster) {
-  std::erase_if(entries_, [&roster](const auto& entry) {
-    return std::ranges::none_of(roster.all(),
-                                [&](const auto& one) { return one.second.subscription.regex == entry.first; });
-  });
-}
-
-bool ComputeTargets(const BrokerOptions& options, const cluster::ClusterImage& image, RegexMatches* matches,
-                    Roster* roster) {
+TargetComputation::TargetComputation(const BrokerOptions* options, const cluster::ClusterImage* image,
+                                     RegexMatches* matches, Roster* roster)
+    : options_(options), image_(image), matches_(matches), roster_(roster), targets_(roster->size()) {
   matches->Prune(*roster);
-  std::vector<ConsumerMember*> members;
+  std::vector<const ConsumerMember*> members;
   members.reserve(roster->size());
-  for (auto& [number, member] : roster->all()) members.push_back(&member);
+  for (const auto& [number, member] : roster->all()) members.push_back(&member);
   // Static members keep their ranges when their member ids change.
   std::ranges::sort(members, {}, [](const ConsumerMember* member) {
     const auto& instance = member->facts.identity.instance_id;
     return std::pair(!instance, std::string_view(instance ? *instance : member->id()));
   });
+  numbers_.reserve(members.size());
+  for (const ConsumerMember* member : members) numbers_.push_back(member->number);
+}
 
-  TopicResolver resolver(&options, &image, matches);
-  AssignmentProblem problem;
-  for (const ConsumerMember* member : members) problem.members.push_back(resolver.Resolve(*member));
-  problem.subscriptions = resolver.subscriptions;
-  for (const cluster::TopicInfo* info : resolver.topics) problem.owners.emplace_back(info->partitions.size(), kNoOwner);
-  bool changed = false;
-  for (size_t index = 0; index < members.size(); ++index) {
-    changed |= 0 < std::erase_if(members[index]->target, [&](const PartitionId& one) {
-                 const auto topic = resolver.topic_indexes.find(one.topic);
-                 const auto partition = static_cast<size_t>(one.partition);
-                 if (topic == resolver.topic_indexes.end() || partition >= problem.owners[topic->second].size())
-                   return true;
-                 problem.owners[topic->second][partition] = index;
-                 return false;
-               });
+ConsumerMember* TargetComputation::MemberAt(size_t index) const {
+  const auto found = roster_->all().find(numbers_[index]);
+  return found == roster_->all().end() ? nullptr : &found->second;
+}
+
+bool TargetComputation::Step(size_t* work) {
+  *work += 10;
+  if (problem_.members.size() < numbers_.size() || IsResolving(problem_)) {
+    ResolveNextMember(work);
+  } else if (targets_read_ < numbers_.size()) {
+    ReadLastTarget(targets_read_++, work);
+  } else if (assignor_ == nullptr) {
+    const bool ranges = ChooseAssignor(*options_, *roster_) == "range";
+    assignor_ = ranges ? MakeRangeAssignor(&problem_) : MakeUniformAssignor(&problem_);
+  } else if (!assignor_->Step(work)) {
+    if (topics_collected_ == topics_.size()) return false;
+    CollectOwners(topics_collected_++, work);
   }
+  return true;
+}
 
-  const std::vector<std::vector<size_t>> before = problem.owners;
-  ChooseAssignor(options, *roster) == "range" ? AssignRanges(&problem) : AssignUniformly(&problem);
-  for (size_t topic = 0; topic < before.size(); ++topic) {
-    for (size_t partition = 0; partition < before[topic].size(); ++partition) {
-      const size_t from = before[topic][partition];
-      const size_t to = problem.owners[topic][partition];
-      if (from == to) continue;
-      const PartitionId moved{resolver.topics[topic]->id, static_cast<int32_t>(partition)};
-      if (from != kNoOwner) members[from]->target.erase(moved);
-      members[to]->target.insert(moved);
-      changed = true;
+// It works on a copy, so that a member that keeps changing its regex cannot hold up the others.
+void TargetComputation::ResolveNextMember(size_t* work) {
+  if (!IsResolving(problem_)) {
+    const MemberProfile departed;
+    const MemberProfile* member = MemberAt(problem_.members.size());
+    if (member == nullptr) member = &departed;
+    *work += 5 * member->subscription.topics.size();
+    // Members are mostly alike.
+    const bool alike = last_ && last_->subscription == member->subscription &&
+                       (!options_->authorizer || (last_->principal == member->principal &&
+                                                  last_->facts.client_host == member->facts.client_host));
+    problem_.members.push_back(alike ? problem_.members.back() : kUnresolved);
+    if (alike) return;
+    last_ = *member;
+  }
+  const std::set<std::string>* const matches = matches_->Match(last_->subscription.regex, work);
+  if (matches == nullptr) return;
+  const auto [it, is_new] =
+      subscription_indexes_.try_emplace(TopicsOf(*last_, *matches, work), problem_.subscriptions.size());
+  if (is_new) problem_.subscriptions.push_back(it->first);
+  problem_.members.back() = it->second;
+}
+
+std::vector<size_t> TargetComputation::TopicsOf(const MemberProfile& member, const std::set<std::string>& matches,
+                                                size_t* work) {
+  const access::Subject subject = access::Subject::Of(member.principal, member.facts.client_host);
+  std::vector<size_t> indexes;
+  for (const auto* names : {&member.subscription.topics, &matches}) {
+    *work += 100 * names->size();
+    for (const std::string& name : *names) {
+      const cluster::TopicInfo* const info = cluster::ReadableTopic(*image_, name);
+      if (info == nullptr || info->deleting) continue;
+      if (!member.principal.empty() && !MayDescribe(*options_, *image_, subject, name)) continue;
+      const auto [it, is_new] = topic_indexes_.try_emplace(info->id, topics_.size());
+      if (is_new) {
+        topics_.push_back(info->id);
+        problem_.owners.emplace_back(info->partitions.size(), kNoOwner);
+      }
+      indexes.push_back(it->second);
     }
+  }
+  std::ranges::sort(indexes);
+  indexes.erase(std::unique(indexes.begin(), indexes.end()), indexes.end());
+  return indexes;
+}
+
+void TargetComputation::ReadLastTarget(size_t index, size_t* work) {
+  const ConsumerMember* const member = MemberAt(index);
+  if (member == nullptr) return;
+  *work += 15 * member->target.size();
+  for (const PartitionId& one : member->target) {
+    const auto topic = topic_indexes_.find(one.topic);
+    const auto partition = static_cast<size_t>(one.partition);
+    if (topic != topic_indexes_.end() && partition < problem_.owners[topic->second].size())
+      problem_.owners[topic->second][partition] = index;
+  }
+}
+
+void TargetComputation::CollectOwners(size_t topic, size_t* work) {
+  const std::vector<size_t>& owners = problem_.owners[topic];
+  *work += 25 * owners.size();
+  for (size_t partition = 0; partition < owners.size(); ++partition)
+    targets_[owners[partition]].insert({topics_[topic], static_cast<int32_t>(partition)});
+}
+
+bool TargetComputation::Apply() {
+  bool changed = false;
+  for (size_t index = 0; index < numbers_.size(); ++index) {
+    ConsumerMember* const member = MemberAt(index);
+    if (member == nullptr || member->target == targets_[index]) continue;
+    member->target.swap(targets_[index]);
+    changed = true;
   }
   return changed;
 }
@@ -190,10 +161,18 @@ bool MayDescribeAssignments(const BrokerOptions& options, const cluster::Cluster
     for (const PartitionId& partition : member.target) topics.insert(partition.topic);
   }
   const access::Subject subject = access::Subject::Of(principal, host);
-  return std::ranges::all_of(topics, [&](const TopicId& id) {
-    std::string name;
-    return cluster::ReadableTopic(image, id, &name) == nullptr || MayDescribe(options, image, subject, name);
-  });
+  return std::ranges::all_of(topics, [&](const TopicId& id) { return MayDescribe(options, image, subject, id); });
+}
+
+bool DropForbiddenTopics(const BrokerOptions& options, const cluster::ClusterImage& image, ConsumerMember* member) {
+  if (!options.authorizer || member->principal.empty()) return false;
+  const access::Subject subject = access::Subject::Of(member->principal, member->facts.client_host);
+  std::map<TopicId, bool> allowed;
+  return 0 < std::erase_if(member->target, [&](const PartitionId& one) {
+           const auto [it, is_new] = allowed.try_emplace(one.topic);
+           if (is_new) it->second = MayDescribe(options, image, subject, one.topic);
+           return !it->second;
+         });
 }
 
 }  // namespace synod::broker::group

@@ -4,10 +4,19 @@
 
 #include <algorithm>
 
+#include "broker/group/consumer/work_slices.h"
 #include "coordinator/base/random.h"
 
 namespace synod::broker::group {
 namespace {
+
+// Returns the most work of one step.
+size_t Solve(const std::unique_ptr<Assignor>& assignor) {
+  size_t most = 0;
+  for (size_t work = 0; assignor->Step(&work); work = 0) most = std::max(most, work);
+  return most;
+}
+void AssignUniformly(AssignmentProblem* problem) { Solve(MakeUniformAssignor(problem)); }
 
 // The first subscription has all topics.
 AssignmentProblem RandomProblem(Random* random, size_t subscriptions) {
@@ -79,9 +88,25 @@ TEST(Assignors, UniformMovesTheFewestPartitions) {
   }
 }
 
+TEST(Assignors, ManyDifferentSubscriptionsTakeShortSteps) {
+  AssignmentProblem problem{.owners = std::vector(500, std::vector(4, kNoOwner))};
+  for (size_t member = 0; member < 400; ++member) {
+    problem.members.push_back(member);
+    problem.subscriptions.emplace_back();
+    for (size_t topic = 0; topic < problem.owners.size(); ++topic) {
+      if (topic != member) problem.subscriptions.back().push_back(topic);
+    }
+  }
+  for (const auto make : {MakeUniformAssignor, MakeRangeAssignor}) {
+    AssignmentProblem solved = problem;
+    EXPECT_LT(Solve(make(&solved)), WorkSlices::kSliceWork / 10);
+    for (const auto& owners : solved.owners) ASSERT_EQ(std::ranges::count(owners, kNoOwner), 0);
+  }
+}
+
 TEST(Assignors, RangeCopartitionsEqualTopics) {
   AssignmentProblem problem{{{0, 1, 2}, {0, 1}}, {0, 1, 0}, std::vector(3, std::vector(5, kNoOwner))};
-  AssignRanges(&problem);
+  Solve(MakeRangeAssignor(&problem));
   EXPECT_EQ(problem.owners, (std::vector<std::vector<size_t>>{{0, 0, 1, 1, 2}, {0, 0, 1, 1, 2}, {0, 0, 0, 2, 2}}));
 }
 

@@ -205,6 +205,116 @@ TEST_F(ConsumerGroups, G8Kafka19147MembersShareARegexButNotPermissions) {
   EXPECT_EQ(b.assignment.size(), 4u);
 }
 
+TEST_F(ConsumerGroups, ARegexMayNameItsGroupsAsInJava) {
+  for (const char* name : {"u-eu", "uP"}) CreateTopic(name, 1);
+  Run(absl::Milliseconds(50));
+  a.request.topics.reset();
+  // Inside a class or a quotation, the same characters are no group.
+  a.request.regex = R"(u-(?<region>[a-z]+)|u[(?<]|u[](?<]|u[[:digit:](?<]|\Q[\E(?<a>x)|\[(?<b>y))";
+  Converge({&a});
+  EXPECT_EQ(a.assignment.size(), 1u);
+  b.request.regex = "(?<=u)P";
+  EXPECT_EQ(Send(b.request).error, ErrorCode::kInvalidRegularExpression);
+}
+
+TEST_F(ConsumerGroups, ARegexThatIsCostlyToCompileIsRefusedUnread) {
+  // The unclosed parenthesis shows that RE2 was not asked.
+  const auto refusal = [this](const std::string& piece) {
+    a.request.regex = "(";
+    for (int i = 0; i < 20; ++i) *a.request.regex += piece;
+    return Send(a.request).message;
+  };
+  EXPECT_THAT(refusal(R"(\pL)"), testing::HasSubstr("Unicode classes"));
+  EXPECT_THAT(refusal(R"((?i)[a-\x{1e943}])"), testing::HasSubstr("Unicode classes"));
+  EXPECT_THAT(refusal(".{1000}"), testing::HasSubstr("too complex"));
+  EXPECT_THAT(refusal("a{0,100}"), testing::HasSubstr("too complex"));
+  EXPECT_THAT(refusal(".{400,401}"), testing::HasSubstr("not valid RE2 syntax"));
+}
+
+// Matching the regex takes a slice for each of the topics, which have one partition each.
+class SlicedTargets : public ConsumerGroups {
+ public:
+  static constexpr size_t kTopics = 100;
+  SlicedTargets() {
+    for (size_t i = 0; i < kTopics; ++i) CreateTopic(std::string(200, 'u') + std::to_string(i), 1);
+    Run(absl::Milliseconds(50));
+    costly.request.topics.reset();
+    costly.request.regex = "u.*|" + std::string(8000, 'x');
+  }
+  void AwaitTarget() {
+    const ConsumerGroup& group = *live().consumer();
+    RunUntil([&] { return !group.assigning() && group.epoch() == group.target_epoch(); });
+  }
+
+  Client costly = Consumer("costly");
+};
+
+TEST_F(SlicedTargets, G7RequestsAreAnsweredMeanwhileAndChangesAreNotLost) {
+  Converge({&a, &b});
+  Beat(&costly);
+  EXPECT_TRUE(costly.assignment.empty());
+  Leave(b);
+  Client late = Consumer("late");
+  Beat(&late);
+  CreateTopic("u", 1);
+  ASSERT_TRUE(live().consumer()->assigning());
+  EXPECT_EQ(live().state_name(), "Assigning");
+  EXPECT_TRUE(live().consumer()->SubscribedTopics().contains(std::string(200, 'u') + "99"));
+  AwaitTarget();
+  Converge({&a, &late, &costly});
+  EXPECT_EQ(costly.assignment.size(), kTopics + 1);
+  EXPECT_EQ(a.assignment.size(), 2u);
+  EXPECT_EQ(late.assignment.size(), 2u);
+}
+
+TEST_F(SlicedTargets, G8AForbiddenTopicIsWithheldBeforeTheNextTargetIsReady) {
+  coordinator().options.authorizer = true;
+  AllowDescribe("t", "a");
+  Client first = Consumer("a", "instance"), second = Consumer("b", "instance");
+  Converge({&first});
+  ASSERT_EQ(first.assignment.size(), 4u);
+  Leave(first, kAwayEpoch);
+  Beat(&costly);
+  Beat(&second);
+  ASSERT_TRUE(live().consumer()->assigning());
+  EXPECT_TRUE(second.assignment.empty());
+  AwaitTarget();
+  Converge({&second, &costly});
+  EXPECT_TRUE(second.assignment.empty());
+}
+
+TEST_F(SlicedTargets, TheGroupMayEmptyOrMoveMeanwhile) {
+  Beat(&costly);
+  Leave(costly);
+  EXPECT_FALSE(live().consumer()->assigning());
+  costly.request.epoch = kJoinEpoch;
+  Beat(&costly);
+  FailOver();
+  AwaitTarget();
+  Converge({&costly});
+  EXPECT_EQ(costly.assignment.size(), kTopics);
+}
+
+TEST(WorkSlices, AllGroupsShareOneSliceAndTakeTurns) {
+  sim::TestExecutor loop;
+  WorkSlices slices(&loop);
+  std::string steps;
+  std::function<void(char)> run = [&](char group) {
+    const bool ended = slices.Run([&](size_t* work) {
+      steps += group;
+      *work += WorkSlices::kSliceWork / 2;
+      return std::ranges::count(steps, group) < (group == 'a' ? 6 : 3);
+    });
+    if (!ended) slices.Await([&run, group] { run(group); });
+  };
+  run('a');
+  run('b');
+  do {
+    steps += '|';
+  } while (loop.RunOne());
+  EXPECT_EQ(steps, "aa|aa|bb|aa|b||");
+}
+
 TEST_F(ConsumerGroups, BadRequestsAreRefusedAndHarmNobody) {
   Beat(&a);
   const auto with = [this](auto field, const auto& value) {
