@@ -14,6 +14,13 @@ namespace {
 // A larger buffer is freed after use, and more records than this are compressed at the default level: the high levels
 // would take minutes and gigabytes.
 constexpr size_t kUsualRecordsBytes = 16 << 20;
+// Renumbering makes another, larger copy of the records.
+constexpr size_t kRenumberedBytesMax = 64 << 20;
+// The memory for one byte of records: with the codec's window and a rewritten copy; with the tables of zstd's higher
+// levels.
+constexpr size_t kMemoryPerByte = 4;
+constexpr size_t kMemoryPerByteOfHighZstd = 32;
+constexpr int kDefaultZstdLevel = 3;
 
 Appended Refuse(ErrorCode error, std::string message) {
   Appended refused;
@@ -75,6 +82,10 @@ std::optional<Appended> RefuseFraming(std::string_view bytes, const TopicSetting
 }
 
 ValidatedBatch Invalid(ErrorCode error, std::string message) { return {.error = error, .message = std::move(message)}; }
+
+ValidatedBatch NeedsMemory(size_t bytes_read) {
+  return {.error = ErrorCode::kMessageTooLarge, .bytes_read = bytes_read, .needs_memory = true};
+}
 
 // One pass over the records of a batch. The messages about single records are those of Kafka's LogValidator.
 class RecordScan {
@@ -203,10 +214,13 @@ ValidatedBatch BatchValidator::Validate(std::string_view bytes, const TopicParti
   // Not kCorruptMessage: the checksum is right, so a producer that retried would send the same bytes again.
   if (const std::string_view why = UnportableFraming(batch.codec(), body); !why.empty())
     return Invalid(ErrorCode::kInvalidRecord, absl::StrCat("Consumers could not read the batch: ", Sv(why)));
-  const absl::StatusOr<size_t> size = codecs_.Decompress(batch.codec(), body, kMaxUnpackedBytes, &buffer_);
+  const size_t bytes_max = std::min(kMaxUnpackedBytes, memory_bytes_ / kMemoryPerByte);
+  const absl::StatusOr<size_t> size = codecs_.Decompress(batch.codec(), body, bytes_max, &buffer_);
   ValidatedBatch result;
   if (size.ok()) {
     result = ValidateRecords(bytes, std::string_view(buffer_).substr(0, *size), partition, settings, now_ms);
+  } else if (absl::IsResourceExhausted(size.status()) && bytes_max < kMaxUnpackedBytes) {
+    result = NeedsMemory(bytes_max);
   } else {
     const bool too_large = absl::IsResourceExhausted(size.status());
     result = Invalid(too_large ? ErrorCode::kMessageTooLarge : ErrorCode::kInvalidRecord,
@@ -238,8 +252,18 @@ ValidatedBatch BatchValidator::ValidateRecords(std::string_view bytes, std::stri
       result.rewritten = EncodeBatch(fields, bytes.substr(kBatchHeaderBytes));
     return result;
   }
+  const std::optional<int> level = LevelOf(codec, settings, records.size());
+  const bool high_zstd = codec == Codec::kZstd && level > kDefaultZstdLevel;
+  if (records.size() > memory_bytes_ / (high_zstd ? kMemoryPerByteOfHighZstd : kMemoryPerByte))
+    return NeedsMemory(records.size());
   BatchBuilder renumbered;
   if (!scan.numbered()) {
+    if (records.size() > kRenumberedBytesMax) {
+      result.error = ErrorCode::kMessageTooLarge;
+      result.message = absl::StrCat("the offset deltas of the records do not count from 0, and their ", records.size(),
+                                    " bytes are too many to renumber; the limit is ", kRenumberedBytesMax);
+      return result;
+    }
     renumbered = Renumbered(batch, records);
     records = renumbered.records();
     fields.base_timestamp = renumbered.header().base_timestamp;
@@ -247,7 +271,7 @@ ValidatedBatch BatchValidator::ValidateRecords(std::string_view bytes, std::stri
   fields.attributes = static_cast<int16_t>((fields.attributes & ~BatchHeader::kCodecMask) | static_cast<int>(codec));
   std::string compressed;
   if (codec != Codec::kNone) {
-    compressed = codecs_.Compress(codec, records, LevelOf(codec, settings, records.size()));
+    compressed = codecs_.Compress(codec, records, level);
     records = compressed;
   }
   if (auto refused = RefuseSize(kBatchHeaderBytes + records.size(), settings)) {

@@ -33,18 +33,24 @@ struct ValidatedBatch {
   ErrorCode error = ErrorCode::kNone;
   std::string message;
   std::vector<RecordError> record_errors;
-  std::string rewritten;  // the batch to append; empty: append it as it was sent
-  size_t bytes_read = 0;  // after decompression: a measure of the work done
+  std::string rewritten;      // the batch to append; empty: append it as it was sent
+  size_t bytes_read = 0;      // after decompression: a measure of the work done
+  bool needs_memory = false;  // with kMessageTooLarge: a validator without a bound on its memory must decide
 };
 
 // Reads every record of a batch. Touches no shared state, so it may run on any thread, one at a time.
 class BatchValidator {
  public:
+  BatchValidator() = default;
+  // One that gives up on a batch for which it would need more than about `memory_bytes`.
+  explicit BatchValidator(size_t memory_bytes) : memory_bytes_(memory_bytes) {}
+
   // Refuses what RefuseClientBatch refuses, and
   //   kCorruptMessage: a wrong checksum;
   //   kInvalidRecord: records that a consumer could not read, or that the topic does not allow;
   //   kInvalidTimestamp: a timestamp outside the topic's bounds;
-  //   kMessageTooLarge: more than kMaxUnpackedBytes after decompression, or too large after recompression.
+  //   kMessageTooLarge: more than kMaxUnpackedBytes after decompression, or too large to renumber or after
+  //   recompression.
   // Rewrites a batch whose max_timestamp is wrong or whose codec is not the topic's compression.type, and renumbers the
   // records of a compressed batch as Kafka does. `partition` appears in messages.
   ValidatedBatch Validate(std::string_view bytes, const TopicPartition& partition, const TopicSettings& settings,
@@ -54,6 +60,7 @@ class BatchValidator {
   ValidatedBatch ValidateRecords(std::string_view bytes, std::string_view records, const TopicPartition& partition,
                                  const TopicSettings& settings, int64_t now_ms);
 
+  size_t memory_bytes_ = SIZE_MAX;
   Codecs codecs_;
   std::string buffer_;  // for decompressed records
 };

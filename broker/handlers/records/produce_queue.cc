@@ -14,13 +14,21 @@ constexpr size_t kQueuedBatchOverhead = 1 << 10;
 // The half that lives on a validation thread. It shares nothing with the loop: jobs are moved there and back.
 class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
  public:
-  Worker(Executor* loop, Executor* thread, ProduceQueue* queue, TaskScope::Token token, size_t growth_max)
-      : loop_(loop), thread_(thread), queue_(queue), token_(std::move(token)), growth_max_(growth_max) {}
+  Worker(Executor* loop, Executor* thread, ProduceQueue* queue, TaskScope::Token token, size_t growth_max,
+         size_t memory_bytes)
+      : loop_(loop),
+        thread_(thread),
+        queue_(queue),
+        token_(std::move(token)),
+        growth_max_(growth_max),
+        validator_(memory_bytes) {}
 
   void Add(std::unique_ptr<Job> job) {
     const auto [client, is_new] = clients_.try_emplace(job->client);
     if (is_new) turns_.emplace(served_, client);
-    client->second.push_back(std::move(job));
+    // A job from another thread is older than those that came directly.
+    const auto place = std::ranges::upper_bound(client->second, job->number, {}, &Job::number);
+    client->second.insert(place, std::move(job));
     if (!std::exchange(running_, true)) Step();
   }
 
@@ -90,8 +98,10 @@ class ProduceQueue::Worker : public std::enable_shared_from_this<Worker> {
 
 ProduceQueue::ProduceQueue(Executor* loop, const std::vector<Executor*>& threads, ProduceQueueLimits limits)
     : limits_(limits), growth_max_(limits.backlog_bytes / std::max<size_t>(threads.size(), 1)) {
-  for (Executor* const thread : threads)
-    lanes_.push_back({thread, std::make_shared<Worker>(loop, thread, this, scope_.token(), growth_max_)});
+  for (Executor* const thread : threads) {
+    const size_t memory = lanes_.empty() ? SIZE_MAX : limits.shared_memory_bytes / (threads.size() - 1);
+    lanes_.push_back({thread, std::make_shared<Worker>(loop, thread, this, scope_.token(), growth_max_, memory)});
+  }
 }
 
 void ProduceQueue::Add(std::string client, const TopicPartition& partition, const OwnedBytes& batch,
@@ -109,9 +119,13 @@ void ProduceQueue::Add(std::string client, const TopicPartition& partition, cons
   const auto lane =
       std::ranges::min_element(lanes_, {}, [](const Lane& one) { return std::pair(one.bytes, one.latest); });
   lane->latest = next_number_;
-  job->lane = static_cast<size_t>(lane - lanes_.begin());
+  Send(std::move(job), &*lane);
+}
+
+void ProduceQueue::Send(std::unique_ptr<Job> job, Lane* lane) {
+  job->lane = static_cast<size_t>(lane - lanes_.data());
   lane->jobs.insert(job->number);
-  lane->bytes += batch.bytes.size();
+  lane->bytes += job->batch.bytes.size();
   lane->thread->Post([worker = lane->worker, job = std::move(job)]() mutable { worker->Add(std::move(job)); });
 }
 
@@ -119,6 +133,10 @@ void ProduceQueue::OnValidated(std::unique_ptr<Job> job) {
   Lane& source = lanes_[job->lane];
   source.jobs.erase(job->number);
   source.bytes -= job->batch.bytes.size();
+  if (job->result.needs_memory) {
+    Send(std::move(job), &lanes_.front());
+    return ResumeLanes();
+  }
   source.growth += job->growth;
   const auto partition = partitions_.find(job->partition);
   std::deque<Queued>& queued = partition->second;

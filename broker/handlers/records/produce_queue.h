@@ -25,6 +25,8 @@ struct ProduceQueueLimits {
   size_t backlog_bytes = 64 << 20;
   // From here on batches are refused: clients that connect, send and leave feel no back pressure.
   size_t max_bytes = 512 << 20;
+  // For decompression, divided among all threads but the first. That one also takes the batches that need more.
+  size_t shared_memory_bytes = 256 << 20;
 };
 
 // Loop thread only. The results for one partition are delivered in the order of Add. A batch goes to the thread
@@ -78,6 +80,7 @@ class ProduceQueue {
     Task paused = nullptr;           // its next step
   };
 
+  void Send(std::unique_ptr<Job> job, Lane* lane);
   void OnValidated(std::unique_ptr<Job> job);
   void ResumeLanes();
 

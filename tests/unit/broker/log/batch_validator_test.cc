@@ -156,6 +156,23 @@ TEST_F(BatchValidatorTest, B15DecompressionIsBounded) {
   EXPECT_EQ(Validate(Packed(Codec::kNone, large)).error, ErrorCode::kNone);
 }
 
+TEST_F(BatchValidatorTest, OneWithLittleMemoryLeavesLargeBatchesAndHighLevelsToAnother) {
+  const auto needs_memory = [this](Codec codec, size_t bytes) {
+    const std::string batch = Packed(codec, OneRecord(std::string(bytes, 'v')));
+    const ValidatedBatch result = BatchValidator(400'000).Validate(batch, {"t", 0}, settings_, kNow);
+    EXPECT_EQ(result.error, result.needs_memory ? ErrorCode::kMessageTooLarge : ErrorCode::kNone);
+    return result.needs_memory;
+  };
+  for (const Codec codec : kAll) {
+    EXPECT_FALSE(needs_memory(codec, 90'000));
+    EXPECT_EQ(needs_memory(codec, 110'000), codec != Codec::kNone);
+  }
+  settings_.compression = Codec::kZstd;
+  EXPECT_FALSE(needs_memory(Codec::kLz4, 90'000));
+  settings_.compression_zstd_level = 19;
+  EXPECT_TRUE(needs_memory(Codec::kLz4, 90'000));
+}
+
 TEST_F(BatchValidatorTest, ResponseNamesALimitedNumberOfRecords) {
   settings_.compact = true;
   BatchBuilder builder;

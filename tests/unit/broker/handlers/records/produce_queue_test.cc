@@ -91,6 +91,21 @@ TEST_F(ProduceQueueTest, B15ThreadsShareAPartitionAndOneThatIsAheadWaitsWithinIt
   EXPECT_THAT(done_, ::testing::ElementsAre("a0", "a1", "a2"));
 }
 
+TEST_F(ProduceQueueTest, B15OnlyTheFirstThreadDecompressesWhatExceedsAShareOfTheMemory) {
+  sim::TestExecutor first;
+  queue_ = std::make_unique<ProduceQueue>(&loop_, std::vector<Executor*>{&first, &thread_, &thread_},
+                                          ProduceQueueLimits{.shared_memory_bytes = 800'000});
+  Add("a0", 0, 10);
+  Add("a1", 1, 110'000);
+  Add("a2", 2, 90'000);
+  Turn();
+  EXPECT_THAT(done_, ::testing::ElementsAre("a2"));
+  Add("a3", 1, 10);
+  Turn();
+  while (first.RunOne()) Turn();
+  EXPECT_THAT(done_, ::testing::ElementsAre("a2", "a0", "a1", "a3"));
+}
+
 TEST_F(ProduceQueueTest, ResultsAfterTheDestructorAreDropped) {
   Add("a0", 0, 10);
   queue_.reset();
