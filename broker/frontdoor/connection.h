@@ -99,6 +99,7 @@ class Connection {
   const std::string& why() const { return why_; }
   // No request is in progress, and no quota holds the client back: it may be closed if nothing moves for long.
   bool idle() const { return pending_.empty() && throttles_ == 0; }
+  bool has_unanswered() const { return !pending_.empty(); }
   bool authenticated() const { return authenticator_ == nullptr || !authenticator_->principal().empty(); }
 
  private:

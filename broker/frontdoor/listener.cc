@@ -66,7 +66,9 @@ class ListenersImpl final : public Listeners {
         logins_(config.audit),
         quotas_(std::make_shared<ConnectionQuotas>(config.rate_window)),
         open_(config.addresses.size()),
-        io_threads_(loop, {config.network_threads, "network"}),
+        io_threads_(loop, {.count = config.network_threads,
+                           .name = "network",
+                           .on_backlog = scope_.Bind([dispatch](ptrdiff_t bytes) { dispatch->CountUnsent(bytes); })}),
         sockets_(loop, clock, SweepInterval(config)) {
     quotas_->SetPolicy(config.policy);
   }
@@ -107,10 +109,10 @@ class ListenersImpl final : public Listeners {
   std::vector<size_t> open_;  // in the order of config_.addresses
   uint64_t refused_ = 0;
   bool stopped_ = false;
+  TaskScope scope_;
   net::IoThreads io_threads_;
   net::ConnectionSet<Socket> sockets_;
   std::vector<std::unique_ptr<net::Acceptor>> acceptors_;  // in the order of config_.addresses
-  TaskScope scope_;
 };
 
 absl::Status ListenersImpl::Open() {

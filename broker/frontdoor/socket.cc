@@ -12,6 +12,8 @@ namespace {
 
 // Of a file, for one call: so much is checked to be in memory before each, and so much is read if it is not.
 constexpr size_t kFileBytesAtOnce = 1 << 20;
+// A client that has ended its input looks like one that has left, so its answers are not awaited for long.
+constexpr absl::Duration kHalfClosedIdleMax = absl::Seconds(30);
 
 handlers::Client TakingFiles(handlers::Client client, bool takes_files) {
   client.takes_files = takes_files;
@@ -48,6 +50,14 @@ void Socket::Wake() {
 void Socket::OnInput(absl::Span<char> buffer, size_t bytes) {
   active_at_ = clock_->Monotonic();
   connection_.Received(buffer, bytes);
+}
+
+// Nothing is read while a whole request waits, so every request has begun.
+void Socket::OnInputEnded() {
+  input_ended_ = true;
+  if (!connection_.has_unanswered() && connection_.unsent_bytes() == 0) return CloseGracefully();
+  active_at_ = clock_->Monotonic();
+  SetDeadline(active_at_ + kHalfClosedIdleMax);
 }
 
 void Socket::BeforeWrite(absl::Duration) {
@@ -125,7 +135,7 @@ void Socket::AbandonResponse(std::string_view why) {
 void Socket::AfterWrite() {
   if (std::exchange(corked_, false)) file_sender_->SetCorked(false);
   if (connection_.unsent_bytes() > 0) return;
-  if (connection_.finished()) return CloseGracefully();
+  if (connection_.finished() || (input_ended_ && !connection_.has_unanswered())) return CloseGracefully();
   // A request may have waited for the client to read its answers.
   if (connection_.CanContinue()) Wake();
 }
@@ -137,6 +147,10 @@ void Socket::OnDeadline(absl::Duration now) {
         "closed the connection from {}: it did not authenticate in time (synod.authentication.timeout.ms)",
         stream().PeerName());
     return Close();
+  }
+  if (input_ended_) {
+    const absl::Duration end = active_at_ + std::min(kHalfClosedIdleMax, idle_max_);
+    return now < end ? SetDeadline(end) : Close();
   }
   const absl::Duration deadline = (connection_.idle() ? active_at_ : now) + idle_max_;
   if (!connection_.idle() || deadline > now) return SetDeadline(deadline);

@@ -43,9 +43,10 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
 
  private:
   // net::BufferedConnection
-  bool WantsInput() const override { return connection_.wants_input(); }
+  bool WantsInput() const override { return !input_ended_ && connection_.wants_input(); }
   absl::Span<char> InputBuffer(absl::Span<char> shared) override { return connection_.Room(shared); }
   void OnInput(absl::Span<char> buffer, size_t bytes) override;
+  void OnInputEnded() override;
   void BeforeWrite(absl::Duration) override;
   size_t PendingOutput(absl::Span<std::string_view> pieces) override;
   void OnWritten(size_t bytes) override;
@@ -64,6 +65,7 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
   net::FileSender* const file_sender_;  // null: the stream is none
   bool file_waits_ = false;             // for the socket or the disk
   bool corked_ = false;
+  bool input_ended_ = false;
   const Clock* const clock_;
   const absl::Duration idle_max_;
   size_t* const open_count_;

@@ -1,6 +1,7 @@
 #include "coordinator/runtime/net/buffered_connection.h"
 
 #include <array>
+#include <asio/error.hpp>
 #include <string>
 #include <utility>
 
@@ -39,10 +40,13 @@ void BufferedConnection::OnReadable() {
   if (!open_ || !WantsInput()) return;  // a later flush resumes reading
   const absl::Span<char> buffer = InputBuffer(owner_->read_buffer());
   const IoResult result = stream_->Read(buffer);
+  if (result.error == asio::error::eof) return OnInputEnded();
   if (result.error) return CloseWith(result.error);
   if (result.bytes > 0) OnInput(buffer, result.bytes);
   WaitReadable();
 }
+
+void BufferedConnection::OnInputEnded() { CloseWith(asio::error::make_error_code(asio::error::eof)); }
 
 void BufferedConnection::ScheduleFlush() {
   if (open_ && !std::exchange(flush_scheduled_, true)) owner_->QueueFlush(shared_from_this());

@@ -67,11 +67,14 @@ class BufferedConnection : public std::enable_shared_from_this<BufferedConnectio
   ByteStream& stream() { return *stream_; }
 
  private:
-  // The hooks. OnInput, BeforeWrite, OnWritten, AfterWrite and OnDeadline may close the connection.
+  // The hooks. Those from OnInput to OnDeadline, except PendingOutput, may close the connection.
   virtual bool WantsInput() const = 0;
   // Where to read to: a prefix of `shared`, or a buffer of the protocol's own. Not empty.
   virtual absl::Span<char> InputBuffer(absl::Span<char> shared) = 0;
   virtual void OnInput(absl::Span<char> buffer, size_t bytes) = 0;
+  // The peer sends no more, but may still read. By default the connection is closed. A protocol that keeps it open must
+  // want no more input.
+  virtual void OnInputEnded();
   // The start of a flush. Output that is added here is part of it.
   virtual void BeforeWrite(absl::Duration now) = 0;
   // Fills `pieces` with the start of the unwritten output and returns their number; 0 if there is none.

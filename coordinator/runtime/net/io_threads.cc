@@ -21,8 +21,12 @@ namespace synod::net {
 // One thread with a loop of its own, and the mailboxes between it and the server's loop. Its stand-ins keep it alive.
 class IoThread {
  public:
-  IoThread(process::Loop* main, const std::string& name)
-      : main_(main), to_thread_(main, &loop_), to_main_(&loop_, main), thread_([this] { loop_.Run(); }) {
+  IoThread(process::Loop* main, const std::string& name, const std::function<void(ptrdiff_t)>& on_backlog)
+      : main_(main),
+        shared_{.loop = &loop_, .on_backlog = OnMain(on_backlog)},
+        to_thread_(main, &loop_),
+        to_main_(&loop_, main),
+        thread_([this] { loop_.Run(); }) {
     pthread_setname_np(thread_.native_handle(), name.c_str());
     // If no core is idle, a thread of this class does not preempt the one that wakes it. Otherwise the two would take
     // turns with one message each. If the kernel refuses, batches are only smaller.
@@ -46,11 +50,16 @@ class IoThread {
   Mailbox* to_main() { return &to_main_; }
 
  private:
+  std::function<void(ptrdiff_t)> OnMain(const std::function<void(ptrdiff_t)>& callback) {
+    if (callback == nullptr) return nullptr;
+    return [this, callback](ptrdiff_t bytes) { to_main_.Add([callback, bytes] { callback(bytes); }); };
+  }
+
   process::Loop* const main_;
   process::Loop loop_;
   // Makes asio open its descriptors now. It would throw if none were free when the first stream arrives.
   asio::steady_timer reactor_{loop_.context()};
-  StreamPump::Shared shared_{&loop_};
+  StreamPump::Shared shared_;
   Mailbox to_thread_;
   Mailbox to_main_;
   std::thread thread_;  // last: it uses all of the above
@@ -258,7 +267,7 @@ static_assert(StreamPump::kReportedBytes < IoThreads::kOutputBytesMax, "a full s
 IoThreads::IoThreads(process::Loop* loop, Options options) : read_ahead_bytes_(options.read_ahead_bytes) {
   const std::string prefix = std::move(options.name) + "-";
   for (size_t i = 0; i < options.count; ++i)
-    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(prefix, i)));
+    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(prefix, i), options.on_backlog));
 }
 
 IoThreads::~IoThreads() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -25,6 +26,9 @@ class IoThreads {
     std::string name = "io";  // of the threads, before their numbers
     // How far a thread reads ahead of the loop. A stream begins with less, and earns this by being read.
     size_t read_ahead_bytes = 1 << 20;
+    // Told by how much the output that waits in the threads for slow peers has grown or shrunk. It is copied on the
+    // threads and called on the loop, possibly after the destructor.
+    std::function<void(ptrdiff_t)> on_backlog = nullptr;
   };
 
   // `loop` must outlive it.

@@ -67,12 +67,15 @@ void StreamPump::OnReadable() {
 // ---- output ----
 
 void StreamPump::Write(std::string bytes, bool more_follows) {
-  if (!output_ended_) output_.push_back({std::move(bytes)});
+  if (output_ended_) return;
+  backlog_ += bytes.size();
+  output_.push_back({std::move(bytes)});
   if (!more_follows) Flush();
 }
 
 void StreamPump::SendFile(FileRange range, bool more_follows) {
   if (output_ended_) return observer_->OnWritten(0, {std::move(range)});
+  backlog_ += range.size;
   output_.push_back({"", std::move(range)});
   ++files_;
   if (!more_follows) Flush();
@@ -80,7 +83,10 @@ void StreamPump::SendFile(FileRange range, bool more_follows) {
 
 void StreamPump::Flush() {
   if (output_ended_) return;
-  if (waiting_to_write_) return LoadFilesLater();
+  if (waiting_to_write_) {
+    LoadFilesLater();
+    return ReportBacklog();
+  }
   // Otherwise the few bytes between files would be packets of their own.
   const bool cork = files_ > 0 && file_sender_ != nullptr;
   if (cork) file_sender_->SetCorked(true);
@@ -142,6 +148,7 @@ bool StreamPump::Load(size_t index, size_t size) {
 
 bool StreamPump::Count(IoResult result, size_t offered) {
   unreported_bytes_ += result.bytes;
+  backlog_ -= result.bytes;
   if (result.error) {
     FailWrites(result.error);
   } else if (result.bytes < offered) {
@@ -177,15 +184,23 @@ void StreamPump::FailWrites(std::error_code error) {
   for (Output& output : std::exchange(output_, {})) {
     if (output.bytes.empty()) spent_files_.push_back(std::move(output.file));
   }
-  files_ = 0;
+  files_ = backlog_ = 0;
   observer_->OnWriteError(error);
   // After an error of a file the socket is intact, and a loop that waits only for input would never notice.
   if (error == std::errc::io_error && !std::exchange(input_ended_, true)) observer_->OnReadError(error);
 }
 
 void StreamPump::Report() {
+  ReportBacklog();
   if (unreported_bytes_ >= (report_every_write_ ? 1 : kReportedBytes) || !spent_files_.empty())
     observer_->OnWritten(std::exchange(unreported_bytes_, 0), std::exchange(spent_files_, {}));
+}
+
+// Only after an attempt to write, so a stream that takes everything causes no reports.
+void StreamPump::ReportBacklog() {
+  if (backlog_ == reported_backlog_ || shared_->on_backlog == nullptr) return;
+  shared_->on_backlog(static_cast<ptrdiff_t>(backlog_) - static_cast<ptrdiff_t>(reported_backlog_));
+  reported_backlog_ = backlog_;
 }
 
 // ---- the end ----
@@ -216,6 +231,7 @@ void StreamPump::Abort() {
   input_ended_ = true;
   if (files_ > 0) FailWrites(std::make_error_code(std::errc::operation_canceled));
   output_ended_ = true;
+  backlog_ = 0;
   Report();
   stream_->Close();
   const std::shared_ptr<StreamPump> self = shared_from_this();

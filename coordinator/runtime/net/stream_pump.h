@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -39,6 +40,8 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
     std::vector<char> buffer = std::vector<char>(256 << 10);  // its contents last for one call
     absl::flat_hash_map<StreamPump*, std::shared_ptr<StreamPump>> pumps = {};
     size_t lingering = 0;  // closed gracefully, with output left
+    // If set, it is told by how much the output that streams have not taken has grown or shrunk.
+    std::function<void(ptrdiff_t)> on_backlog = nullptr;
   };
 
   // `stream` has been moved to the thread's loop.
@@ -77,6 +80,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   void LoadFilesLater();
   void FailWrites(std::error_code error);
   void Report();
+  void ReportBacklog();
 
   Shared* const shared_;
   const std::unique_ptr<ByteStream> stream_;
@@ -89,6 +93,8 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   std::deque<Output> output_;
   size_t sent_of_first_ = 0;  // if that is in memory
   size_t files_ = 0;          // in output_
+  size_t backlog_ = 0;        // the unsent bytes of output_
+  size_t reported_backlog_ = 0;
   size_t unreported_bytes_ = 0;
   bool report_every_write_ = false;
   std::vector<FileRange> spent_files_;

@@ -315,6 +315,81 @@ TEST_F(ListenerTest, IdleConnectionsAreClosedButNotThoseThatWaitForAnAnswer) {
   EXPECT_FALSE(waiting.Closed());
 }
 
+// The parameter is the number of network threads.
+class ThreadedListenerTest : public ListenerTest, public ::testing::WithParamInterface<size_t> {
+ protected:
+  ThreadedListenerTest() {
+    config_.network_threads = GetParam();
+    ServeHeartbeats();
+  }
+  template <typename Condition>
+  bool RunUntil(Condition condition) {
+    for (int turns = 0; turns < 10 * kTurnsMax; ++turns) {
+      if (condition()) return true;
+      loop_.RunOneTurn(absl::Milliseconds(1));
+    }
+    return false;
+  }
+  // Returns when the listener has seen the end of the input, behind a request that waits.
+  void AskAndShutDown(Client* client) {
+    client->Ask(HeartbeatRequest{"later"}, 4);
+    client->socket.shutdown(tcp::socket::shutdown_send);
+    ASSERT_TRUE(RunUntil([this] { return later_ != nullptr; }));
+    Client other(&loop_, listeners_->port("PLAINTEXT"));
+    other.Ask(HeartbeatRequest{}, 4);
+    ASSERT_FALSE(other.Closed());
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Threads, ThreadedListenerTest, ::testing::Values(0, 1));
+
+TEST_P(ThreadedListenerTest, AClientThatEndsItsInputGetsItsAnswers) {
+  Start();
+  Client client(&loop_, listeners_->port("PLAINTEXT"));
+  AskAndShutDown(&client);
+  later_(HeartbeatResponse{});
+  EXPECT_FALSE(client.Closed());
+  EXPECT_TRUE(client.Closed());
+}
+
+TEST_P(ThreadedListenerTest, AClientThatEndsItsInputIsNotKeptForALateAnswer) {
+  config_.idle_max = absl::Milliseconds(20);
+  Start();
+  Client client(&loop_, listeners_->port("PLAINTEXT"));
+  AskAndShutDown(&client);
+  EXPECT_TRUE(RunUntil([this] {
+    clock_.now += config_.idle_max;
+    return listeners_->open_connections() == 0;
+  }));
+}
+
+TEST_P(ThreadedListenerTest, ResponsesCountAsUnsentUntilTheSocketTakesThem) {
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  const auto records = std::make_shared<TestFileRecords>(16 << 20);
+  dispatch_.SetDiskReads(&loop_);
+  dispatch_.Serve<FetchRequest>(
+      {4, 16}, [&](const RequestInfo& info, const FetchRequest&, Respond<FetchResponse> respond) {
+        *info.file_records = {records};
+        FetchResponse response;
+        response.responses.emplace_back().partitions.emplace_back().records = records->bytes();
+        respond(response);
+      });
+  Start();
+  Client stalled(&loop_, listeners_->port("PLAINTEXT")), other(&loop_, listeners_->port("PLAINTEXT"));
+  const auto memory_is_short = [&] {
+    other.Ask(HeartbeatRequest{}, 4);
+    return !other.Closed() && info_.memory_is_short;
+  };
+  dispatch_.CountUnsent(256 << 20);  // the next byte is too much
+  stalled.Ask(FetchRequest{}, 12);
+  EXPECT_TRUE(RunUntil(memory_is_short));
+  EXPECT_GT(stalled.Receive().size(), records->contents.size());
+  EXPECT_TRUE(RunUntil([&] { return !memory_is_short(); }));
+  stalled.Ask(FetchRequest{}, 12);
+  EXPECT_TRUE(RunUntil(memory_is_short));
+  stalled.socket.close();
+  EXPECT_TRUE(RunUntil([&] { return !memory_is_short(); }));
+}
+
 TEST_F(ListenerTest, StopSendsWhatWasAnsweredAndDropsWhatComesLater) {
   ServeHeartbeats();
   Start();

@@ -102,7 +102,9 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
 
   process::Loop loop_;
   process::NameResolver resolver_{&loop_.context()};
-  std::unique_ptr<IoThreads> threads_ = std::make_unique<IoThreads>(&loop_, IoThreads::Options{2});
+  ptrdiff_t backlog_ = 0;
+  std::unique_ptr<IoThreads> threads_ = std::make_unique<IoThreads>(
+      &loop_, IoThreads::Options{.count = 2, .on_backlog = [this](ptrdiff_t bytes) { backlog_ += bytes; }});
   std::shared_ptr<tls::Context> context_;  // the server's
   std::unique_ptr<ByteStream> client_, server_;
   Random random_{1};
@@ -187,6 +189,20 @@ TEST_P(IoThreadsTest, AFileIsReleasedAlthoughItsClientDoesNotRead) {
   SendFile(0, data_.size());
   RunUntil([&] { return held_.use_count() == 1; });
   EXPECT_TRUE(Receive(client_.get(), data_.size()) == data_);
+}
+
+TEST_P(IoThreadsTest, WhatAThreadHoldsForASlowClientIsReportedUntilItIsSentOrDropped) {
+  const auto send_all = [this] {
+    ASSERT_EQ(dynamic_cast<FileSender&>(*server_).SendFile({file_, 0, data_.size(), [] { return false; }}).bytes,
+              data_.size());
+    RunUntil([this] { return backlog_ > 1 << 20; });
+  };
+  send_all();
+  EXPECT_TRUE(Receive(client_.get(), data_.size()) == data_);
+  RunUntil([this] { return backlog_ == 0; });
+  send_all();
+  server_->Close();
+  RunUntil([this] { return backlog_ == 0; });
 }
 
 TEST_P(IoThreadsTest, ARangeThatIsRevokedBeforeItIsSentNeverArrivesWhole) {
