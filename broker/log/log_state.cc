@@ -48,6 +48,7 @@ void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_inter
     transactions.Append(batch, bytes, now_ms);
     if (batch.control()) producers.OnMarker(batch.producer_id, gap_end, now_ms);
   }
+  producers.Trim(transactions.open_transactions());
   end_offset = batch.next_offset();
 }
 

@@ -1,7 +1,9 @@
 #include "broker/log/producer_table.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
@@ -98,6 +100,19 @@ void ProducerTable::Expire(int64_t now_ms, int64_t silence_ms, const std::map<in
   std::erase_if(producers_, [&](const auto& entry) {
     return now_ms - entry.second.last_seen_ms > silence_ms && !open.contains(entry.first);
   });
+}
+
+void ProducerTable::Trim(const std::map<int64_t, OpenTransaction>& open) {
+  if (producers_.size() <= kMaxProducers + open.size()) return;
+  std::vector<std::pair<int64_t, int64_t>> idle;  // last offset and id: unlike times, the same on every replica
+  for (const auto& [id, producer] : producers_) {
+    if (open.contains(id)) continue;
+    idle.emplace_back(producer.count == 0 ? -1 : producer.batches[static_cast<size_t>(producer.count - 1)].last_offset,
+                      id);
+  }
+  const auto kept = idle.end() - static_cast<ptrdiff_t>(kMaxProducers / 10 * 9);
+  std::nth_element(idle.begin(), kept, idle.end());
+  for (auto entry = idle.begin(); entry != kept; ++entry) producers_.erase(entry->second);
 }
 
 void ProducerTable::CheckInvariants(int64_t end_offset) const {

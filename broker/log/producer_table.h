@@ -19,6 +19,8 @@ class ProducerTable {
  public:
   // As many as a producer may have on the way at once.
   static constexpr size_t kBatches = 5;
+  // Besides those with an open transaction. Any client can make up ids, and each checkpoint encodes all of them.
+  static constexpr size_t kMaxProducers = 20'000;
   struct Batch {
     int32_t first_sequence = 0;
     int32_t last_sequence = 0;
@@ -58,6 +60,8 @@ class ProducerTable {
   void RestoreLost(const ProducerTable& found);
   // Forgets who has been silent for `silence_ms` and has no `open` transaction.
   void Expire(int64_t now_ms, int64_t silence_ms, const std::map<int64_t, OpenTransaction>& open);
+  // Above kMaxProducers, forgets those whose last batch is oldest, down to nine tenths of it.
+  void Trim(const std::map<int64_t, OpenTransaction>& open);
   void Clear() { producers_.clear(); }
   const std::map<int64_t, Producer>& producers() const { return producers_; }
   // For a log that ends at `end_offset`.
