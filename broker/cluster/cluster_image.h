@@ -84,6 +84,7 @@ struct PartitionState {
   int32_t version = 0;  // data version of the znode: what a compare-and-set expects
   int64_t history = 0;  // ClusterImage::history_of its topic when the controller wrote it; 0: not stamped (K11)
   Recovered recovered{};
+  LeaderEpoch unclean_epoch = kNoEpoch;  // began with the last unclean election (B28)
   bool operator==(const PartitionState&) const = default;
 };
 

@@ -235,6 +235,7 @@ std::string EncodePartitionState(const PartitionState& state) {
   }
   text += '}';
   if (state.unused) text += R"(,"unused":true)";
+  if (state.unclean_epoch != kNoEpoch) absl::StrAppend(&text, R"(,"unclean_epoch":)", state.unclean_epoch.value());
   if (state.history != 0) absl::StrAppend(&text, R"(,"history":)", state.history);
   if (state.recovered.epoch != kNoEpoch) {
     absl::StrAppend(&text, R"(,"recovery_epoch":)", state.recovered.epoch.value(), R"(,"recovered":)",
@@ -263,6 +264,10 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
   if (state.isr.empty()) return Wrong("\"isr\" is empty");
   const Parsed* const unused = Member(json, "unused");
   state.unused = unused != nullptr && *unused == true;
+  if (Member(json, "unclean_epoch") != nullptr) {
+    SYNOD_RETURN_IF_ERROR(ReadNumber(json, "unclean_epoch", &epoch));
+    state.unclean_epoch = LeaderEpoch(epoch);
+  }
   if (Member(json, "history") != nullptr) SYNOD_RETURN_IF_ERROR(ReadNumber(json, "history", &state.history));
   if (const Parsed* recovered = Member(json, "recovered")) {
     SYNOD_RETURN_IF_ERROR(ReadIdList(*recovered, &state.recovered.brokers));

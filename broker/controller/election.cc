@@ -154,6 +154,7 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   } else if (rules.unclean && candidates.ChooseUnclean() != kNoBroker) {
     next.leader = candidates.ChooseUnclean();
     next.isr = {next.leader};
+    next.unclean_epoch = next.leader_epoch;
   } else {
     if (now.leader == kNoBroker && !rules.new_epoch) return std::nullopt;
     return next;

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "broker/log/log_files.h"
+#include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/status_macros.h"
 
@@ -53,10 +54,8 @@ absl::StatusOr<bool> LoadAbortedBlocks(storage::FileSystem* file_system, const s
   for (size_t i = 0; i < index->blocks().size(); ++i) {
     const std::string path = BlockPath(directory, index->blocks()[i]);
     if (!unused.contains(path)) continue;
-    const absl::StatusOr<std::unique_ptr<storage::File>> file = file_system->Open(path, storage::OpenMode::kRead);
-    absl::StatusOr<std::string> bytes = file.ok() ? storage::ReadWhole(file->get()) : file.status();
-    if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
-    if (bytes.ok() && index->Load(i, *std::move(bytes))) loaded += unused.erase(path);
+    SYNOD_ASSIGN_OR_RETURN(std::string bytes, ReadOrFail(file_system, path));
+    if (index->Load(i, std::move(bytes))) loaded += unused.erase(path);
   }
   // They may be incomplete, and StoreAbortedBlocks trusts every file that it finds.
   for (const std::string& path : unused) SYNOD_RETURN_IF_ERROR(file_system->Remove(path));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/read_error.h"
 #include "coordinator/base/absl_view.h"
 
 namespace synod::broker::log {
@@ -28,7 +29,7 @@ bool BatchScanner::Load(uint64_t position, size_t n) {
   absl::StatusOr<size_t> got = file_->Read(position, buffer_.size(), buffer_.data());
   if (!got.ok()) {
     buffer_.clear();
-    status_ = got.status();
+    status_ = AsReadError(got.status());
     return false;
   }
   buffer_.resize(*got);

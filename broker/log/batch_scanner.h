@@ -31,7 +31,7 @@ class BatchScanner {
   std::string_view batch() const { return At(position_).substr(0, header_.size_bytes()); }
   // Behind the last sound batch.
   uint64_t next_position() const { return next_; }
-  // OK at the end; DataLoss: damaged, or cut short; else the error of the file.
+  // OK at the end; DataLoss: damaged, or cut short; else the error of the file, which may be a read error.
   const absl::Status& status() const { return status_; }
 
  private:

@@ -55,6 +55,9 @@ class DiskLog final : public PartitionLog {
   int64_t end_offset() const override { return state().end_offset; }
   int64_t size_bytes() const override { return segments_.size_bytes(); }
   int64_t damaged_from() const override { return state().damage.empty() ? -1 : state().damage.front().from; }
+  std::optional<UnreadableSegment> unreadable_segment() const override { return segments_.unreadable_segment(); }
+  void ForgetUnreadableSegment() override { segments_.ForgetUnreadableSegment(); }
+  int64_t SkipUnreadable(int64_t offset) const override { return reader_.SkipUnreadable(offset); }
   absl::StatusOr<size_t> Read(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,
                               std::string* out) override {
     return reader_.Read(offset, limit_offset, max_bytes, at_least_one, out);

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "broker/log/log_files.h"
+#include "broker/log/read_error.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -24,7 +25,7 @@ absl::Status DowngradeGuard::Raise(storage::FileSystem* file_system, const std::
   absl::StatusOr<std::unique_ptr<storage::File>> file = file_system->Open(path, storage::OpenMode::kRead);
   if (absl::IsNotFound(file.status())) return absl::OkStatus();
   SYNOD_RETURN_IF_ERROR(file.status());
-  SYNOD_ASSIGN_OR_RETURN(const std::string text, storage::ReadWhole(file->get()));
+  SYNOD_ASSIGN_OR_RETURN(const std::string text, ReadOrFail(file->get()));
   file->reset();
   if (!absl::StrContains(text, kDowngradeNotice)) {
     SYNOD_RETURN_IF_ERROR(ReplaceFile(file_system, path, WithDowngradeGuard(text), /*durable=*/false));

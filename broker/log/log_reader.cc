@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/read_error.h"
 #include "broker/log/segment_records.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -71,12 +72,11 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
   while (true) {
     out->resize(before + want);
     absl::StatusOr<size_t> got = missing_.Read(file, place.position, want, out->data() + before);
-    // An unreadable sector and a shortened file both count as corruption.
-    if (!got.ok() && !absl::IsDataLoss(got.status())) {
+    if (!got.ok()) {
       out->resize(before);
-      return got.status();
+      return AsReadError(got.status());
     }
-    const std::string_view bytes = std::string_view(*out).substr(before, got.ok() ? *got : 0);
+    const std::string_view bytes = std::string_view(*out).substr(before, *got);
     Run run = Validate(place, bytes, limit_offset);
     if (run.bytes == 0 && !run.damaged && at_least_one && bytes.size() >= kBatchHeaderBytes) {
       const BatchHeader first = BatchHeader::Decode(bytes);
@@ -85,7 +85,7 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
         continue;
       }
     }
-    run.damaged = run.damaged || bytes.size() < want;
+    run.damaged = run.damaged || bytes.size() < want;  // the file is too short
     run.ends_segment = run.bytes == left;
     out->resize(before + run.bytes);
     return run;
@@ -107,7 +107,7 @@ absl::Status LogReader::RecordDamage(const Place& place) {
       damage.to = scanner.header().base_offset;
     }
   }
-  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return segments_.OnReadFailed(i, scanner.status());
   SLOG_ERROR("{}: offsets {} to {} are corrupt", directory_.PathOf(segments_[i].LogName()), damage.from, damage.to - 1);
   segments_.AddDamage(damage);
   syncer_.OnChanged();
@@ -135,8 +135,9 @@ absl::StatusOr<size_t> LogReader::Read(int64_t offset, int64_t limit_offset, siz
   missing_.Begin();
   const size_t before = out->size();
   const absl::Status status = ReadSegments(offset, limit_offset, max_bytes, at_least_one, out);
-  // Return what was in the page cache. The next read starts at the first batch that was not.
-  if (status.ok() || (absl::IsUnavailable(status) && out->size() > before)) return out->size() - before;
+  // Return what could be read. The next read starts at the first batch that could not.
+  if (status.ok() || ((absl::IsUnavailable(status) || IsReadError(status)) && out->size() > before))
+    return out->size() - before;
   out->resize(before);
   return status;
 }
@@ -146,16 +147,19 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
   size_t got = 0;
   for (size_t i = segments_.Locate(offset); i < segments_.size(); ++i) {
     if (segments_[i].base_offset >= limit_offset || (got >= max_bytes && (got > 0 || !at_least_one))) break;
-    SYNOD_ASSIGN_OR_RETURN(const uint64_t position, FindPosition(i, offset, &missing_));
-    const Place place{i, position, offset};
+    const absl::StatusOr<uint64_t> position = FindPosition(i, offset, &missing_);
+    if (!position.ok()) return segments_.OnReadFailed(i, position.status());
+    const Place place{i, *position, offset};
     const size_t room = max_bytes - std::min(max_bytes, got);
-    SYNOD_ASSIGN_OR_RETURN(const Run run, ReadSegment(place, limit_offset, room, at_least_one && got == 0, out));
+    const absl::StatusOr<Run> read = ReadSegment(place, limit_offset, room, at_least_one && got == 0, out);
+    if (!read.ok()) return segments_.OnReadFailed(i, read.status());
+    const Run& run = *read;
     // Corruption after valid batches is reported by the next read, which starts there.
     if (run.damaged && got + run.bytes == 0) return RecordDamage(place);
     got += run.bytes;
     if (run.bytes > 0) {
       offset = last_read_end_ = run.next_offset;  // the client will probably continue here
-      segments_.NoteReadPosition({segments_[i].base_offset, offset, position + run.bytes});
+      segments_.NoteReadPosition({segments_[i].base_offset, offset, *position + run.bytes});
     }
     if (!run.ends_segment) break;
   }
@@ -211,6 +215,17 @@ std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_
   last_read_end_ = run->next_offset;
   return std::make_shared<SegmentRecords>(*std::move(file), *position, std::move(mapped), segments_.WatchContents(),
                                           std::move(slot));
+}
+
+int64_t LogReader::SkipUnreadable(int64_t offset) const {
+  for (const Damage& damage : segments_.state().damage) {
+    if (offset >= damage.from && offset < damage.to) return damage.to;
+  }
+  const int64_t end = segments_.empty() ? segments_.state().end_offset : segments_.EndOf(segments_.Locate(offset));
+  for (const Damage& damage : segments_.state().damage) {
+    if (damage.from > offset) return std::min(end, damage.from);
+  }
+  return end;
 }
 
 uint64_t LogReader::EstimatePosition(size_t i, int64_t offset) const {

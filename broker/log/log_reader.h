@@ -31,6 +31,7 @@ class LogReader {
   std::shared_ptr<const FileRecords> ReadInPlace(int64_t offset, int64_t limit_offset, size_t max_bytes,
                                                  bool at_least_one);
   size_t ReadableBytes(int64_t offset, int64_t limit_offset) const;
+  int64_t SkipUnreadable(int64_t offset) const;
   int64_t last_read_end() const { return last_read_end_; }
 
  private:

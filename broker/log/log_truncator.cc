@@ -7,6 +7,7 @@
 
 #include "broker/log/batch_scanner.h"
 #include "broker/log/invariant.h"
+#include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/log/transaction_replay.h"
 #include "coordinator/base/status_macros.h"
@@ -39,7 +40,9 @@ std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
 
 absl::Status LogTruncator::TruncateTo(int64_t offset) {
   offset = std::max(offset, segments_.state().start_offset);
-  std::vector<Damage> damage = segments_.ExchangeDamage(DamageBefore(segments_.state().damage, offset));
+  // Damage may begin below the start.
+  const int64_t kept_end = offset > segments_.state().start_offset ? offset : 0;
+  std::vector<Damage> damage = segments_.ExchangeDamage(DamageBefore(segments_.state().damage, kept_end));
   const bool repairs_damage = !damage.empty() && damage.back().to > offset;
   absl::StatusOr<std::optional<LogState>> prepared = Prepare(offset, repairs_damage);
   if (!prepared.ok()) {
@@ -47,7 +50,9 @@ absl::Status LogTruncator::TruncateTo(int64_t offset) {
     return prepared.status();
   }
   std::optional<LogState> next = *std::move(prepared);
-  return next ? AsFatal(Apply(*std::move(next))) : absl::OkStatus();
+  const absl::Status applied = next ? Apply(*std::move(next)) : absl::OkStatus();
+  // It may have stopped halfway, so the caller must not take the log for intact.
+  return IsReadError(applied) ? absl::InternalError(applied.message()) : AsFatal(applied);
 }
 
 absl::StatusOr<std::optional<LogState>> LogTruncator::Prepare(int64_t offset, bool repairs_damage) {
@@ -76,10 +81,15 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   LogState next = segments_.state();
   const size_t last = segments_.Locate(offset);
   const Segment& segment = segments_[last];
-  SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last));
+  // A segment that goes whole is not read: it may have a bad sector.
+  const bool whole = offset <= std::max(segment.base_offset, next.start_offset);
+  next.index.Clear();
+  if (!whole) {
+    SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last));
+  }
   const SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(last));
-  BatchScanner scanner(file.get(), entry.position, segment.bytes, BatchScanner::Depth::kHeaders);
+  BatchScanner scanner(file.get(), entry.position, whole ? 0 : segment.bytes, BatchScanner::Depth::kHeaders);
   uint64_t position = entry.position;
   int64_t largest_timestamp = entry.max_timestamp;
   int64_t end = segment.base_offset + entry.offset;  // of the last batch that stays
@@ -90,7 +100,8 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
     largest_timestamp = std::max(largest_timestamp, scanner.header().max_timestamp);
     end = scanner.header().next_offset();
   }
-  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status()))
+    return segments_.OnReadFailed(last, scanner.status());
   // A batch is removed whole. If none holds the offset, compaction left a gap. Nothing after corruption can be kept.
   if (!segments_.state().gaps || (more ? !segments_.IsPlausible(last, scanner.header()) : !scanner.status().ok())) {
     next.end_offset = end;

@@ -8,6 +8,7 @@
 #include "broker/log/disk_log.h"
 #include "broker/log/log_files.h"
 #include "broker/log/purged_offset.h"
+#include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/absl_view.h"
@@ -17,17 +18,11 @@
 namespace synod::broker::log {
 namespace {
 
-// Empty if there is no such file. Unlike ReadWhole it reports an unreadable block.
+// Empty if there is no such file.
 absl::StatusOr<std::string> ReadSmallFile(storage::FileSystem* file_system, const std::string& path,
                                           std::string_view name) {
-  absl::StatusOr<std::unique_ptr<storage::File>> file =
-      file_system->Open(absl::StrCat(path, "/", Sv(name)), storage::OpenMode::kRead);
-  if (absl::IsNotFound(file.status())) return std::string();
-  SYNOD_RETURN_IF_ERROR(file.status());
-  SYNOD_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
-  std::string bytes(size, '\0');
-  SYNOD_ASSIGN_OR_RETURN(const size_t got, (*file)->Read(0, bytes.size(), bytes.data()));
-  bytes.resize(got);
+  absl::StatusOr<std::string> bytes = ReadOrFail(file_system, absl::StrCat(path, "/", Sv(name)));
+  if (absl::IsNotFound(bytes.status())) return std::string();
   return bytes;
 }
 
@@ -46,7 +41,7 @@ absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const To
   const std::string metadata = absl::StrCat(path, "/", Sv(kMetadataName));
   if (file_system->IsDirectory(path)) {
     const absl::StatusOr<TopicId> named = MetadataTopic(file_system, path);
-    if (!named.ok() && !absl::IsDataLoss(named.status())) return named.status();
+    if (!named.ok() && !IsReadError(named.status())) return named.status();
     if (named.ok() && *named == topic_id) return absl::OkStatus();
     SYNOD_ASSIGN_OR_RETURN(const TopicId found, StoredTopic(file_system, path));
     if (found == topic_id) {
@@ -75,15 +70,14 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
                                                       const TopicId& topic_id, const TopicSettings& settings,
                                                       bool clean, int64_t now_ms) {
   SYNOD_RETURN_IF_ERROR(PrepareDirectory(files, path, topic_id));
-  const absl::StatusOr<std::string> purged = ReadSmallFile(files->loop_file_system(), path, kPurgedOffsetName);
-  if (!purged.ok() && !absl::IsDataLoss(purged.status())) return purged.status();
+  SYNOD_ASSIGN_OR_RETURN(const std::string purged, ReadSmallFile(files->loop_file_system(), path, kPurgedOffsetName));
   absl::StatusOr<Recovered> recovered = Recover(files, path, topic_id, settings, clean, now_ms);
   if (absl::IsResourceExhausted(recovered.status()) && files->space()->ReleaseBallast()) {
     recovered = Recover(files, path, topic_id, settings, clean, now_ms);
   }
   SYNOD_RETURN_IF_ERROR(recovered.status());
-  recovered->purged_offset = DecodePurgedOffset(purged.value_or(""));
-  if (!recovered->purged_offset.has_value() && (!purged.ok() || !purged->empty()))
+  recovered->purged_offset = DecodePurgedOffset(purged);
+  if (!recovered->purged_offset.has_value() && !purged.empty())
     SLOG_WARN("{}: {} is corrupt; using the offset up to which the log was compacted", path, kPurgedOffsetName);
   auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
   // The partition may have been copied here, or meta.properties replaced.
@@ -109,14 +103,11 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(storage::FileSy
 }
 
 absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {
-  const absl::StatusOr<std::string> bytes = ReadSmallFile(file_system, path, kCheckpointName);
-  if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
+  SYNOD_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(file_system, path, kCheckpointName));
   // No checksum covers the metadata, and a replica goes for belonging to another topic.
-  const absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes.value_or(""));
+  const absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes);
   if (checkpoint.ok()) return checkpoint->topic_id;
-  SYNOD_ASSIGN_OR_RETURN(const TopicId id, MetadataTopic(file_system, path));
-  if (id.empty()) SYNOD_RETURN_IF_ERROR(bytes.status());
-  return id;
+  return MetadataTopic(file_system, path);
 }
 
 }  // namespace synod::broker::log

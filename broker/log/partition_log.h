@@ -83,11 +83,17 @@ struct ProducerStatus {
   bool operator==(const ProducerStatus&) const = default;
 };
 
+struct UnreadableSegment {
+  int64_t base_offset = 0;
+  std::string path;
+};
+
 class LogFiles;
 
 // Loop thread only, except where said. After an error of a write or sync the object is dead and must be closed (B23):
 // every absl::Status returned here is such an error unless a method says otherwise; each names the path.
 // The exception is a shortage (shortage.h): the log is intact, and the call can be repeated later (B12).
+// The same holds for a read error (read_error.h) of the reading methods and TruncateTo (B27).
 class PartitionLog {
  public:
   // Opens or creates the directory `path`. `clean`: the broker ended in order, so files are trusted as they are and
@@ -155,6 +161,12 @@ class PartitionLog {
   // First offset of the first damage known in data that had been synced; -1: none. What stands behind it can be read.
   // The replica leaves the in-sync set, calls TruncateTo(damaged_from()) and fetches again.
   virtual int64_t damaged_from() const = 0;
+  // A segment in which Read or TruncateTo met a read error. That is no damage: it is not stored, and every read asks
+  // the disk again.
+  virtual std::optional<UnreadableSegment> unreadable_segment() const = 0;
+  virtual void ForgetUnreadableSegment() = 0;
+  // Where to go on when Read gives nothing at `offset`: after the damage there, or else at the next damage or segment.
+  virtual int64_t SkipUnreadable(int64_t offset) const = 0;
   // Appends to `out` whole batches from the one that contains `offset` on, none that reaches `limit_offset` or beyond,
   // at most `max_bytes` bytes; with `at_least_one` the first batch is given even if it is larger. Returns the number of
   // bytes. OutOfRange: `offset` is not within [start_offset, end_offset]. DataLoss: what stands there is damaged;

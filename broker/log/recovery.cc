@@ -10,6 +10,7 @@
 #include "absl/strings/strip.h"
 #include "broker/log/aborted_files.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
@@ -81,12 +82,10 @@ class Recovery {
   std::string PathOf(const std::string& name) const { return absl::StrCat(path_, "/", name); }
 
   absl::Status LoadCheckpoint() {
-    absl::StatusOr<std::unique_ptr<storage::File>> file =
-        file_system_->Open(absl::StrCat(path_, "/", Sv(kCheckpointName)), storage::OpenMode::kRead);
-    if (absl::IsNotFound(file.status())) return absl::OkStatus();
-    absl::StatusOr<std::string> bytes = file.ok() ? storage::ReadWhole(file->get()) : file.status();
-    if (!bytes.ok() && !absl::IsDataLoss(bytes.status())) return bytes.status();
-    absl::StatusOr<LogState> state = bytes.ok() ? LogState::Decode(*bytes) : bytes.status();
+    const absl::StatusOr<std::string> bytes = ReadOrFail(file_system_, absl::StrCat(path_, "/", Sv(kCheckpointName)));
+    if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
+    SYNOD_RETURN_IF_ERROR(bytes.status());
+    absl::StatusOr<LogState> state = LogState::Decode(*bytes);
     if (!state.ok()) {
       SLOG_WARN("{}: cannot use the checkpoint, so the whole log is scanned: {}", path_,
                 std::string(state.status().message()));

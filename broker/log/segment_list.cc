@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/log/invariant.h"
+#include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_records.h"
 #include "broker/log/shortage.h"
@@ -189,6 +190,23 @@ bool SegmentList::Follows(const BatchHeader& batch, int64_t offset, bool first) 
   if (batch.last_offset() < offset) return false;
   if (batch.base_offset > offset) return state_.gaps;
   return first || batch.base_offset == offset;
+}
+
+// ---- read errors ----
+
+absl::Status SegmentList::OnReadFailed(size_t i, const absl::Status& status) {
+  absl::Status error = AsReadError(status);
+  if (IsReadError(error) && !unreadable_segment().has_value()) unreadable_file_id_ = state_.segments[i].file_id;
+  return error;
+}
+
+std::optional<UnreadableSegment> SegmentList::unreadable_segment() const {
+  if (unreadable_file_id_ == 0) return std::nullopt;
+  for (const Segment& segment : state_.segments) {
+    if (segment.file_id == unreadable_file_id_)
+      return UnreadableSegment{segment.base_offset, directory_->PathOf(segment.LogName())};
+  }
+  return std::nullopt;
 }
 
 // ---- the page cache ----

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "broker/log/log_state.h"
 #include "broker/log/loop_reads.h"
 #include "broker/log/partition_directory.h"
+#include "broker/log/partition_log.h"
 #include "broker/log/position_cache.h"
 #include "broker/model/record_batch.h"
 #include "broker/model/topic_settings.h"
@@ -76,9 +78,16 @@ class SegmentList {
     return i + 1 == size() && batch.base_offset >= trusted_from_;
   }
 
+  // ---- read errors ----
+  // Returns `status`, with an I/O error as a read error (read_error.h), and remembers the segment for one.
+  absl::Status OnReadFailed(size_t i, const absl::Status& status);
+  // See PartitionLog.
+  std::optional<UnreadableSegment> unreadable_segment() const;
+  void ForgetUnreadableSegment() { unreadable_file_id_ = 0; }
+
   // ---- the page cache ----
-  // For a follower, whose records nobody reads: frees the synced pages of the active segment but for the last few
-  // megabytes, which consumers ask for if it becomes the leader.
+  // For a follower, whose older records are seldom read: frees the synced pages of the active segment but for the last
+  // few megabytes, which consumers ask for if it becomes the leader.
   void DropOldPages(int64_t synced_offset);
   // Expires before bytes that were written to a segment file can change.
   std::weak_ptr<const void> WatchContents();
@@ -128,6 +137,7 @@ class SegmentList {
   bool active_sealed_ = false;
   bool may_be_in_sockets_ = false;  // a segment was large enough for ReadInPlace before a truncation
   int64_t trusted_from_;
+  uint64_t unreadable_file_id_ = 0;  // 0: none
   PositionCache written_;
   PositionCache read_;
   PositionCache::Place drop_next_;        // the pages before it are dropped next

@@ -37,6 +37,8 @@ struct BrokerOptions {
   std::vector<std::string> log_dirs;           // log.dirs
   std::vector<std::string> cordoned_log_dirs;  // cordoned.log.dirs: of those, they get no new replicas
   bool log_dir_removed = false;                // one was given up, at this start or an earlier one
+  // synod.log.truncated.retention.ms: how long committed records that a replica truncated stay in quarantine (B28)
+  absl::Duration truncated_retention = absl::Hours(7 * 24);
   // synod.log.dir.slow.ms: a directory is slow once a sync has taken this long (B23)
   absl::Duration log_dir_slow = absl::Seconds(5);
   // synod.log.dir.stall.ms: how long the loop waits for one of several directories; for a single one, log_dir_slow

@@ -101,7 +101,9 @@ Figures Node::GetFigures() const {
     figures.readiness.maintenance = broker.maintenance;
   }
   CountPartitions(&figures);
-  figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size());
+  for (const auto& directory : replicas_.directories())
+    figures.partitions.truncated += static_cast<int32_t>(directory->quarantine()->truncated().size());
+  figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size()) - figures.partitions.truncated;
   CountGroups(&figures);
   figures.transactions = apis_.transaction_counts();
   for (const auto& [name, api] : dispatch_.figures())

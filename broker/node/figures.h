@@ -34,6 +34,7 @@ struct PartitionCounts {
   int32_t under_min_isr = 0;     // led here, with fewer in sync than min.insync.replicas: acks=all is refused
   int32_t offline = 0;           // in the whole cluster: without a leader
   int32_t quarantined = 0;       // replicas in this broker's quarantine
+  int32_t truncated = 0;         // ends of logs that were set aside there (B28); not counted above
   int32_t untrusted = 0;         // in the whole cluster: waiting for recovery (K11)
   int32_t total = 0;             // in the whole cluster
 };

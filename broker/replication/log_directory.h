@@ -91,6 +91,7 @@ class LogDirectory {
   std::string problem() const;
   uint64_t failures() const { return failures_; }
 
+  Executor* loop() const { return parts_.loop; }
   Contents* contents() { return &contents_; }
   log::LogFiles* log_files() { return &log_files_; }
   storage::FileSystem* files() { return log_files_.loop_file_system(); }

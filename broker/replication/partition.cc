@@ -5,17 +5,13 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
-#include "broker/model/record_batch.h"
+#include "broker/replication/log_damage.h"
+#include "broker/replication/tail_copy.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
-namespace {
-
-constexpr size_t kProvenAtOnce = 1 << 20;  // bytes
-
-}  // namespace
 
 Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
                      std::unique_ptr<log::PartitionLog> log, int64_t high_watermark)
@@ -25,7 +21,7 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
       log_(std::move(log)),
       high_watermark_(
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
-      unproven_end_(log_->end_offset()) {
+      damage_(std::make_unique<LogDamage>(this, surroundings)) {
   log_->SettleMarkers(high_watermark_);
 }
 
@@ -33,6 +29,7 @@ Partition::~Partition() { Retire(); }
 
 void Partition::Retire() {
   if (std::exchange(retired_, true)) return;
+  tail_copy_.reset();
   Rest();
   Notify(PartitionObserver::Change::kGone);
   observers_.clear();
@@ -40,6 +37,8 @@ void Partition::Retire() {
 }
 
 void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log) {
+  tail_copy_.reset();
+  damage_->Reset();
   directory_ = directory;
   log_ = std::move(log);
   log_->SettleMarkers(high_watermark_);
@@ -148,6 +147,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   }
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   log_->BeginEpoch(state.leader_epoch);
+  tail_copy_.reset();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
                                           log_->end_offset(), ", ISR ", ToString(state.isr)));
@@ -174,6 +174,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
 
 void Partition::Follow(const cluster::PartitionState& state) {
   listed_in_sync_ = std::find(state.isr.begin(), state.isr.end(), surroundings_->options->id) != state.isr.end();
+  unclean_epoch_ = state.unclean_epoch;
   CutDamage();
   if (role_ == Role::kFollower && epoch_ == state.leader_epoch) return;
   if (leader_ != state.leader) {
@@ -387,7 +388,8 @@ void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offs
 }
 
 void Partition::CheckInSync() {
-  if (role_ == Role::kFollower && log_->damaged_from() >= 0) {
+  damage_->WatchReadErrors();
+  if (role_ == Role::kFollower && damage_->from() >= 0) {
     CutDamage();
     surroundings_->on_moved(this);
   }
@@ -399,7 +401,7 @@ void Partition::CheckInSync() {
 
 void Partition::MaybeWantChange() {
   if (!leadership_.has_value()) return;
-  leadership_->OnDamage(log_->damaged_from() >= 0);
+  leadership_->OnDamage(damage_->from() >= 0);
   if (leadership_->WantsChange(log_->end_offset(), surroundings_->clock->Monotonic())) {
     surroundings_->on_wants_change(this);
   }
@@ -408,37 +410,14 @@ void Partition::MaybeWantChange() {
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   if (!leadership_.has_value() || !directory_->is_open() || broken()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
-  if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !ProveOldRecords()) return std::nullopt;
+  if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !damage_->ProveOldRecords()) return std::nullopt;
+  leadership_->OnDamage(damage_->from() >= 0);
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
-    const char* const cause = log_->damaged_from() >= 0 ? "the log is corrupt" : "the disk is full";
+    const char* const cause = damage_->from() >= 0 ? "the log is corrupt" : "the disk is full";
     surroundings_->events->Add({name_.ToString(), absl::StrCat("resigning as leader (", cause, ")"), "", true});
   }
   return next;
-}
-
-// Once it stands alone all of its log counts as replicated, and nobody could go on behind records that its disk has
-// lost. They are few, and mostly in memory: the disk is waited for.
-bool Partition::ProveOldRecords() {
-  std::string records;
-  for (int64_t next = high_watermark_; next < unproven_end_;) {
-    records.clear();
-    const absl::StatusOr<size_t> read = log_->Read(next, unproven_end_, kProvenAtOnce, true, &records);
-    if (absl::IsUnavailable(read.status())) {
-      log_->LoadMissing(kProvenAtOnce)();
-      continue;
-    }
-    if (log::IsShortage(read.status())) return false;
-    if (!read.ok() || *read == 0) break;
-    for (std::string_view rest = records; !rest.empty();) {
-      const BatchHeader header = BatchHeader::Decode(rest);
-      next = header.next_offset();
-      rest.remove_prefix(header.size_bytes());
-    }
-  }
-  unproven_end_ = 0;
-  leadership_->OnDamage(log_->damaged_from() >= 0);
-  return true;
 }
 
 void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {

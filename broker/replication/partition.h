@@ -30,7 +30,9 @@
 
 namespace synod::broker::replication {
 
+class LogDamage;
 class Partition;
+class TailCopy;
 
 // How far a reader may read.
 enum class Isolation : uint8_t {
@@ -229,18 +231,15 @@ class Partition {
   bool Intact(int64_t high_watermark);
   bool Intact() { return Intact(high_watermark_); }
   void Break(absl::Status why);
-  // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a
-  // shortage prevented it.
-  bool ProveOldRecords();
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
+  // Whether the records from `offset` on are in quarantine. If not, it begins to copy them there (B28).
+  bool SetAside(int64_t offset);
   // False: it failed.
   bool TruncateTo(int64_t offset);
   Taken StartAnewAt(int64_t offset, const char* cause = "it does not overlap the leader's");
-  // The first damaged record, while the in-sync set still counts on the rest: nullopt otherwise.
-  std::optional<int64_t> Disowned() const;
   // Nobody counts on this replica: the damaged part goes, and what stands behind it.
   void CutDamage();
 
@@ -255,9 +254,11 @@ class Partition {
   LeaderEpoch agreed_in_ = kNoEpoch;  // following: the last epoch whose leader accepted its offset
   std::optional<Leadership> leadership_;
   int64_t high_watermark_;
-  int64_t leader_high_watermark_ = 0;  // as last fetched in this epoch
-  int64_t leader_purged_offset_ = 0;   // as last fetched
-  int64_t unproven_end_;               // what is below and above the high watermark was not read since the start
+  int64_t leader_high_watermark_ = 0;     // as last fetched in this epoch
+  int64_t leader_purged_offset_ = 0;      // as last fetched
+  LeaderEpoch unclean_epoch_ = kNoEpoch;  // following: as the state says
+  std::unique_ptr<LogDamage> damage_;
+  std::unique_ptr<TailCopy> tail_copy_;  // null unless a truncation waits for it
   // The leader epoch and the leader's purged offset under which the open transactions were fetched.
   std::optional<std::pair<LeaderEpoch, int64_t>> fetched_under_;
   Waits waits_;

@@ -1,22 +1,21 @@
 // What a replica does as a follower: where it asks to go on, and what it makes of the answer (specification 15.1).
 #include <algorithm>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
+#include "broker/replication/log_damage.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/tail_copy.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::replication {
 
-std::optional<int64_t> Partition::Disowned() const {
-  const int64_t damaged = log_->damaged_from();
-  return damaged >= 0 && listed_in_sync_ ? std::optional(damaged) : std::nullopt;
-}
-
 void Partition::CutDamage() {
-  const int64_t damaged = log_->damaged_from();
-  if (damaged < 0 || listed_in_sync_ || !directory_->is_open()) return;
+  const int64_t damaged = damage_->lost_from();
+  if (damaged < 0 || listed_in_sync_ || !directory_->is_open() || !SetAside(damaged)) return;
   surroundings_->events->Add({name_.ToString(), "truncating the log (corrupt records)",
                               absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                               true});
@@ -24,11 +23,24 @@ void Partition::CutDamage() {
   if (TruncateTo(damaged) && log_->damaged_from() < damaged) CutDamage();
 }
 
+bool Partition::SetAside(int64_t offset) {
+  offset = std::max(offset, log_->start_offset());
+  if (offset >= log_->end_offset()) return true;
+  if (tail_copy_ == nullptr || !tail_copy_->Covers(offset))
+    tail_copy_ = std::make_unique<TailCopy>(this, surroundings_, damage_.get(), offset);
+  return tail_copy_->done();
+}
+
 bool Partition::TruncateTo(int64_t offset) {
   if (!Intact()) return false;
   ++rewrites_;
-  if (absl::Status status = log_->TruncateTo(offset); !status.ok())
-    return FatalUnlessShortage(std::move(status)), false;
+  if (absl::Status status = log_->TruncateTo(offset); !status.ok()) {
+    if (!log::IsReadError(status)) return FatalUnlessShortage(std::move(status)), false;
+    SLOG_WARN_LIMITED("{}: cannot truncate the log yet: {}", name_.ToString(), std::string(status.message()));
+    return false;
+  }
+  tail_copy_.reset();
+  damage_->Reset();
   high_watermark_ = std::min(high_watermark_, log_->end_offset());
   fetched_under_.reset();
   return true;
@@ -39,11 +51,11 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
   next.partition = name_.partition;
   next.current_leader_epoch = epoch_.value();
   next.log_start_offset = log_->start_offset();
-  if (std::optional<int64_t> damaged = Disowned()) {
+  if (const int64_t damaged = damage_->from(); damaged >= 0) {
     // It is not cut yet, because what stands behind the damage may be the last copy. The leader hears how little is
     // sound here, and takes this replica out of the in-sync set.
-    next.fetch_offset = *damaged;
-    next.last_fetched_epoch = log_->EpochAt(*damaged - 1).value();
+    next.fetch_offset = damaged;
+    next.last_fetched_epoch = log_->EpochAt(damaged - 1).value();
     return next;
   }
   next.fetch_offset = log_->end_offset();
@@ -59,8 +71,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     // The leader has deleted what comes next here.
     return StartAnewAt(answer.log_start_offset);
   }
-  if (error != ErrorCode::kNone) return Taken::kRefused;
-  if (Disowned().has_value()) return Taken::kRefused;
+  damage_->OnAnswer(answer);
+  if (error != ErrorCode::kNone || damage_->from() >= 0) return Taken::kRefused;
   if (answer.diverging_epoch.has_value()) {
     return TakeDivergence(LeaderEpoch(answer.diverging_epoch->epoch), answer.diverging_epoch->end_offset,
                           answer.log_start_offset);
@@ -125,6 +137,8 @@ Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
                        "; resuming at the leader's start offset ", offset));
   if (absl::Status status = log_->StartAnewAt(offset); !status.ok())
     return FatalUnlessShortage(std::move(status)), Taken::kRefused;
+  tail_copy_.reset();
+  damage_->Reset();
   high_watermark_ = offset;
   return Taken::kMoved;
 }
@@ -146,11 +160,14 @@ Partition::Taken Partition::TakeRecords(const OwnedBytes& records) {
 // Up to the end of `epoch` there, and of the same or the next smaller epoch here, the two logs may agree; behind it
 // they do not.
 Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start) {
-  // After an unclean election even what was deleted here for its age may be missing there.
-  if (end_offset < log_->start_offset()) return StartAnewAt(leader_start);
   const log::EpochEnd own = log_->EndOfEpoch(epoch);
   int64_t to = own.end_offset < 0 ? end_offset : std::min(end_offset, own.end_offset);
   to = std::clamp(to, log_->start_offset(), log_->end_offset());
+  // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
+  const bool unclean = log_->last_epoch() < unclean_epoch_;
+  if ((unclean || to < high_watermark_) && !SetAside(to)) return Taken::kRefused;
+  // After an unclean election even what was deleted here for its age may be missing there.
+  if (end_offset < log_->start_offset()) return StartAnewAt(leader_start);
   LogInfo("truncating the log (diverged from the leader)",
           absl::StrCat("from offset ", log_->end_offset(), " to ", to, ", leader ", leader_.value()));
   return TruncateTo(to) ? Taken::kMoved : Taken::kRefused;

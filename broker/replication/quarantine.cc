@@ -5,8 +5,11 @@
 #include <set>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/model/topic_settings.h"
@@ -18,6 +21,19 @@
 
 namespace synod::broker::replication {
 namespace {
+
+// An empty file next to truncated records; its name ends with the time at which they were set aside.
+constexpr char kTruncatedMark[] = "truncated.";
+// Leaves room for the suffixes within the 249 characters of a topic name.
+constexpr size_t kTruncatedTopicChars = 200;
+
+std::optional<int64_t> TruncationTime(const std::vector<std::string>& entries) {
+  for (absl::string_view entry : entries) {
+    int64_t time_ms = 0;
+    if (absl::ConsumePrefix(&entry, kTruncatedMark) && absl::SimpleAtoi(entry, &time_ms)) return time_ms;
+  }
+  return std::nullopt;
+}
 
 std::string QuarantineRoot(const std::string& log_dir) { return absl::StrCat(log_dir, "/quarantine"); }
 
@@ -97,11 +113,8 @@ Quarantine::Log Quarantine::ReadSummary(const TopicPartition& name, const TopicI
     if (log.ok()) return Summarize(**log);
     status = log.status();
   }
-  if (log::IsShortage(status)) {
-    unread_.emplace(id, name);
-  } else {
-    SLOG_ERROR("cannot read {}: {}", path, std::string(status.message()));
-  }
+  if (log::IsShortage(status) || log::IsReadError(status)) unread_.emplace(id, name);
+  if (!log::IsShortage(status)) SLOG_ERROR_LIMITED("cannot read {}: {}", path, std::string(status.message()));
   return {};
 }
 
@@ -114,7 +127,7 @@ void Quarantine::LoadReplica(const TopicPartition& name, const TopicId& id) {
     const absl::StatusOr<bool> has_records = HoldsRecords(files_, path);
     if (log::IsShortage(has_records.status())) unread_.emplace(id, name);
     if (has_records.ok() && !*has_records) {
-      contents_.erase({id, name});
+      Forget({id, name});
       log::RemoveTree(files_, path).IgnoreError();          // the next start tries again
       files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
       return;
@@ -135,7 +148,7 @@ absl::Status Quarantine::Load() {
   changed_ = true;
   loaded_ms_ = parts_.clock->WallMillis();
   const std::string root = QuarantineRoot(parts_.log_dir);
-  if (!files_->IsDirectory(root)) return contents_.clear(), absl::OkStatus();
+  if (!files_->IsDirectory(root)) return contents_.clear(), truncated_.clear(), absl::OkStatus();
   Contents gone = contents_;
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> folders, files_->List(root));
   for (const std::string& folder : folders) {
@@ -148,9 +161,11 @@ absl::Status Quarantine::Load() {
       if (!name.has_value()) continue;
       gone.erase({id, *name});
       LoadReplica(*name, id);
+      const std::optional<int64_t> time_ms = TruncationTime(entries);
+      if (time_ms.has_value() && contents_.contains({id, *name})) truncated_[{id, *name}] = *time_ms;
     }
   }
-  for (const auto& [key, log] : gone) contents_.erase(key);
+  for (const auto& [key, log] : gone) Forget(key);
   if (!contents_.empty()) SLOG_WARN("{} replicas are in {}: see `synod topic quarantine`", contents_.size(), root);
   return absl::OkStatus();
 }
@@ -201,9 +216,13 @@ absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) 
   const std::string& log_dir = parts_.log_dir;
   const std::string source = absl::StrCat(FolderOf(id), "/", name.ToString());
   SYNOD_RETURN_IF_ERROR(ReadReplicaTopicId(files_, source).status());
+  // An adopted topic must not expire if it ever comes here again.
+  if (const auto mark = truncated_.find({id, name}); mark != truncated_.end()) {
+    SYNOD_RETURN_IF_ERROR(log::RemoveTree(files_, absl::StrCat(FolderOf(id), "/", kTruncatedMark, mark->second)));
+    SYNOD_RETURN_IF_ERROR(files_->SyncDirectory(FolderOf(id)));
+  }
   SYNOD_RETURN_IF_ERROR(files_->Rename(source, absl::StrCat(log_dir, "/", name.ToString())));
-  contents_.erase({id, name});
-  changed_ = true;
+  Forget({id, name});
   files_->RemoveDirectory(FolderOf(id)).IgnoreError();  // it stays while it holds anything
   SLOG_INFO("{}: restored from quarantine", name.ToString());
   return absl::OkStatus();
@@ -219,11 +238,59 @@ absl::Status Quarantine::EraseDeleted() {
     }
     SLOG_INFO("{}: deleted from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
     deleted.insert(id);
+    truncated_.erase(entry->first);
     entry = contents_.erase(entry);
     changed_ = true;
   }
   for (const TopicId& id : deleted) {
     if (files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(parts_.log_files->Discard(FolderOf(id)));
+  }
+  return absl::OkStatus();
+}
+
+void Quarantine::Forget(const Contents::key_type& key) {
+  contents_.erase(key);
+  truncated_.erase(key);
+  changed_ = true;
+}
+
+// ---- truncated records ----
+
+std::string Quarantine::root() const { return QuarantineRoot(parts_.log_dir); }
+
+Quarantine::Truncated Quarantine::PlanTruncated(const TopicPartition& source) {
+  Truncated entry;
+  entry.time_ms = last_truncated_ms_ = std::max(parts_.clock->WallMillis(), last_truncated_ms_ + 1);
+  entry.name = {absl::StrCat(source.topic.substr(0, kTruncatedTopicChars), "-", source.partition, "-truncated-",
+                             parts_.self.value(), "-", entry.time_ms),
+                0};
+  entry.id = MakeUpId(entry.name.topic);
+  entry.folder = parts_.log_files->NewDiscardedPath(root());
+  return entry;
+}
+
+absl::Status Quarantine::MarkTruncated(storage::FileSystem* files, const Truncated& entry) {
+  SYNOD_RETURN_IF_ERROR(log::WriteFile(files, absl::StrCat(entry.folder, "/", kTruncatedMark, entry.time_ms), ""));
+  return files->SyncDirectory(entry.folder);
+}
+
+absl::Status Quarantine::AddTruncated(const Truncated& entry, const Log& summary) {
+  SYNOD_RETURN_IF_ERROR(files_->Rename(entry.folder, FolderOf(entry.id)));
+  contents_[{entry.id, entry.name}] = summary;
+  truncated_[{entry.id, entry.name}] = entry.time_ms;
+  changed_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status Quarantine::EraseExpired(absl::Duration retention) {
+  const int64_t now_ms = parts_.clock->WallMillis();
+  for (auto next = truncated_.begin(); next != truncated_.end();) {
+    const auto [key, time_ms] = *next++;
+    const bool adopted = parts_.image->topic(key.second.topic) != nullptr;
+    if (adopted || absl::Milliseconds(now_ms - time_ms) < retention) continue;
+    if (files_->IsDirectory(FolderOf(key.first))) SYNOD_RETURN_IF_ERROR(parts_.log_files->Discard(FolderOf(key.first)));
+    SLOG_INFO_LIMITED("{}: deleted from quarantine (synod.log.truncated.retention.ms)", key.second.topic);
+    Forget(key);
   }
   return absl::OkStatus();
 }

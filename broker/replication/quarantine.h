@@ -1,5 +1,6 @@
 // Replicas that the cluster does not list and that nobody deleted (B9). Each is kept as quarantine/TOPIC_ID/NAME in the
 // log directory and reported in the ensemble, until its topic id returns or gets a tombstone.
+// Records that a replica truncated are kept in the same way, as a topic of their own, but for a limited time (B28).
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/log/log_files.h"
 #include "broker/log/partition_log.h"
@@ -24,6 +26,13 @@ class Quarantine {
  public:
   using Log = cluster::QuarantineReport::Log;
   using Contents = std::map<std::pair<TopicId, TopicPartition>, Log>;
+  // Truncated records on their way here.
+  struct Truncated {
+    TopicPartition name;
+    TopicId id;
+    int64_t time_ms = 0;
+    std::string folder;  // takes the directory `name`; Load removes it
+  };
   // None is null; all outlive the object.
   struct Parts {
     BrokerId self;
@@ -49,23 +58,38 @@ class Quarantine {
   absl::Status Restore(const TopicPartition& name, const TopicId& id);
   // Erases the replicas of every topic id that has a tombstone.
   absl::Status EraseDeleted();
-  // Reads the logs again that a full disk or a lack of descriptors kept from being read.
+  // Reads the logs again that a shortage or a read error kept from being read.
   void RetryUnread();
   // Whether the contents may have changed since the last call.
   bool TakeChanged() { return std::exchange(changed_, false); }
 
+  // ---- truncated records ----
+  Truncated PlanTruncated(const TopicPartition& source);
+  // Durably notes the time in the folder. Any thread.
+  static absl::Status MarkTruncated(storage::FileSystem* files, const Truncated& entry);
+  // Gives the complete folder its final name, which is durable after a sync of root().
+  absl::Status AddTruncated(const Truncated& entry, const Log& summary);
+  // Erases those that are older than `retention` and were not adopted. Only with a complete image.
+  absl::Status EraseExpired(absl::Duration retention);
+  // Those of contents(), with the time at which they were set aside.
+  const std::map<Contents::key_type, int64_t>& truncated() const { return truncated_; }
+
   const Contents& contents() const { return contents_; }
+  std::string root() const;
 
  private:
   std::string FolderOf(const TopicId& id) const;
   Log ReadSummary(const TopicPartition& name, const TopicId& id);
   // Reads a replica's entry of contents_ from its directory.
   void LoadReplica(const TopicPartition& name, const TopicId& id);
+  void Forget(const Contents::key_type& key);
   TopicId MakeUpId(const std::string& topic) const;
 
   const Parts parts_;
   storage::FileSystem* const files_;
   Contents contents_;
+  std::map<Contents::key_type, int64_t> truncated_;
+  int64_t last_truncated_ms_ = 0;
   std::set<Contents::key_type> unread_;  // for RetryUnread
   int64_t loaded_ms_ = 0;
   bool changed_ = false;

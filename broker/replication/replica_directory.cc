@@ -1,13 +1,11 @@
 #include "broker/replication/replica_directory.h"
 
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/recovery.h"
-#include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
@@ -22,14 +20,7 @@ std::optional<TopicPartition> ParseReplicaName(const std::string& name) {
 
 absl::StatusOr<TopicId> ReadReplicaTopicId(storage::FileSystem* files, const std::string& path) {
   if (!files->IsDirectory(path)) return TopicId{};
-  absl::StatusOr<TopicId> id = log::StoredTopic(files, path);
-  if (!absl::IsDataLoss(id.status())) return id;
-  // An unreadable sector is damage, but an I/O error of open is not (D14).
-  for (const std::string_view name : {log::kCheckpointName, log::kMetadataName}) {
-    const auto file = files->Open(absl::StrCat(path, "/", Sv(name)), storage::OpenMode::kRead);
-    if (!absl::IsNotFound(file.status())) SYNOD_RETURN_IF_ERROR(file.status());
-  }
-  return TopicId{};
+  return log::StoredTopic(files, path);
 }
 
 absl::StatusOr<bool> HoldsRecords(storage::FileSystem* files, const std::string& path) {

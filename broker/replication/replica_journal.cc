@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "broker/cluster/recovery_codec.h"
+#include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/log.h"
@@ -57,7 +58,7 @@ class ReplicaJournal::File {
   absl::StatusOr<std::string> Read() {
     if (!files_->Exists(path_)) return std::string();
     SYNOD_ASSIGN_OR_RETURN(file_, files_->Open(path_, storage::OpenMode::kWrite));
-    SYNOD_ASSIGN_OR_RETURN(std::string text, storage::ReadWhole(file_.get()));
+    SYNOD_ASSIGN_OR_RETURN(std::string text, log::ReadOrFail(file_.get()));
     allocated_ = text.size();
     end_ = text.find_last_not_of('\0') + 1;
     SYNOD_RETURN_IF_ERROR(SyncName());

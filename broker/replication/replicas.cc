@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/log/shortage.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
@@ -254,7 +255,10 @@ void Replicas::RetryPostponed() {
   for (const TopicPartition& name : std::set<TopicPartition>(opener_.postponed())) Update(name);
   for (const auto& directory : directories_) {
     if (opener_.KnowsAllLogs()) directory->contents()->high_watermarks.clear();
-    if (directory->responsive()) directory->quarantine()->RetryUnread();
+    if (!directory->responsive()) continue;
+    directory->quarantine()->RetryUnread();
+    const absl::Status erased = directory->quarantine()->EraseExpired(parts_.options->truncated_retention);
+    if (!erased.ok() && !log::IsShortage(erased)) directory->Fail(erased);
   }
   history_.reporter()->ExamineReported();
   remover_.UpdateQuarantine(/*image_changed=*/false);

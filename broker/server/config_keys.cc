@@ -110,6 +110,7 @@ void AddTopics(BrokerOptions* o, Setters* setters) {
 void AddReplication(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
       {"synod.log.sync", Boolean(&o->sync_before_ack)},
+      {"synod.log.truncated.retention.ms", Millis(&o->truncated_retention, 1)},
       {"synod.log.dir.slow.ms", Millis(&o->log_dir_slow, 1)},
       {"synod.log.dir.stall.ms", Millis(&o->log_dir_stall, 1)},
       {"synod.features.hold.back", FeatureNames(&o->features_held_back)},

@@ -70,6 +70,7 @@ CASES = [
     ("UnderMinIsr", "broker", {"synod_broker_under_min_isr_partitions/1": 1}),
     ("UnderReplicated", "broker", {"synod_broker_under_replicated_partitions/1": 4}),
     ("QuarantinedReplicas", "broker", {"synod_broker_quarantined_replicas/3": 1}),
+    ("TruncatedRecords", "broker", {"synod_broker_truncated_logs/3": 1}),
     ("LastStableOffsetStuck", "broker", {"synod_partition_last_stable_offset": 5, "synod_partition_high_watermark": 6}),
     ("", "broker", {"synod_partition_last_stable_offset": "0+9x90", "synod_partition_high_watermark": "5+9x90"}),  # busy
     ("", "broker", {"synod_partition_high_watermark": "0x85 1x4"}),  # a new transaction in an idle partition

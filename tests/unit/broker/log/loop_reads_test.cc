@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/log/read_error.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {
@@ -76,7 +77,7 @@ TEST_F(LoopReads, FindTimesToo) {
   EXPECT_EQ(Insist([&] { return h_.log->FindLargestTime(55); })->offset, 54);
 }
 
-TEST_F(LoopReads, MeetASectorThatCannotBeReadAsDamage) {
+TEST_F(LoopReads, B27MeetASectorThatCannotBeReadAsAReadError) {
   std::vector<std::string> segments;
   for (const std::string& path : h_.disk.Files(h_.path)) {
     if (path.ends_with(".log")) segments.push_back(path);
@@ -84,8 +85,9 @@ TEST_F(LoopReads, MeetASectorThatCannotBeReadAsDamage) {
   ASSERT_EQ(segments.size(), 10u);
   h_.disk.BreakSector(segments[4], 100);
   std::string out;
-  EXPECT_TRUE(absl::IsDataLoss(Insist([&] { return Read(40, &out); }).status()));
-  EXPECT_EQ(h_.log->damaged_from(), 40);
+  EXPECT_TRUE(IsReadError(Insist([&] { return Read(40, &out); }).status()));
+  EXPECT_EQ(h_.log->damaged_from(), -1);
+  EXPECT_EQ(h_.log->unreadable_segment().value_or(UnreadableSegment()).path, segments[4]);
 }
 
 // Changes of the log do not ask twice.

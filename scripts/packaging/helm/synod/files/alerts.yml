@@ -201,6 +201,13 @@ groups:
         annotations:
           summary: "Broker {{ $labels.instance }} has {{ $value }} replicas in quarantine"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#quarantine
+      - alert: SynodTruncatedRecords
+        expr: synod_broker_truncated_logs{job="synod-broker"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} truncated records that may have been committed, and keeps {{ $value }} copies for a limited time"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#truncated-records
       - alert: SynodLogDirectoryOffline
         expr: avg_over_time(synod_broker_log_dir_offline{job="synod-broker"}[5m]) > 0.25
         for: 1m

@@ -1,0 +1,65 @@
+// Decides which records of a replica count as lost: those with wrong bytes, and those on a bad sector (B27).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/time/time.h"
+#include "broker/replication/partition.h"
+#include "coordinator/base/task_scope.h"
+
+namespace synod::broker::replication {
+
+// Owned by its Partition, whose CheckInSync it calls when its verdict changes. Loop thread only.
+//
+// A segment in which a read failed is read again every second, on the directory's worker. It is *bad* once that has
+// failed for replica.lag.time.max.ms while another file was readable, and no longer bad after one successful read.
+// Invariant: a bad segment is given up only if it failed again after the leader had delivered its records.
+class LogDamage {
+ public:
+  // Both must outlive it.
+  LogDamage(Partition* partition, Surroundings* surroundings)
+      : partition_(*partition), surroundings_(*surroundings), unproven_end_(partition->log()->end_offset()) {}
+  LogDamage(const LogDamage&) = delete;
+
+  // The first offset that is corrupt or in a bad segment; -1: none.
+  int64_t from() const;
+  // The first offset that is to be truncated and fetched again; -1: none.
+  int64_t lost_from() const;
+  bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
+
+  // Begins to read a segment again if the log has met a read error.
+  void WatchReadErrors();
+  // The leader's answer to a fetch at from().
+  void OnAnswer(const protocol::FetchResponse::Responses::Partitions& answer);
+  // The log was truncated or replaced, so what was found out about its segments no longer holds.
+  void Reset();
+
+  // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a shortage or a
+  // read error prevented it.
+  bool ProveOldRecords();
+
+ private:
+  enum class Verdict : uint8_t { kUndecided, kBad, kLeaderHasIt, kGivenUp };
+  struct Suspect {
+    std::string path;
+    int64_t from = -1;
+    uint64_t position = 0;  // the bytes before it were readable
+    absl::Duration failing_since = absl::InfiniteDuration();
+    Verdict verdict = Verdict::kUndecided;
+  };
+  struct Reread;
+
+  static Reread ReadAgain(storage::FileSystem* files, const std::string& path, uint64_t position);
+  // `leader_has_it`: that was known before the read began.
+  void OnReread(const Reread& reread, bool leader_has_it);
+
+  Partition& partition_;
+  Surroundings& surroundings_;
+  int64_t unproven_end_;  // what is below it and above the high watermark was not read since the start
+  Suspect suspect_;
+  std::unique_ptr<TaskScope> watching_;  // null: no read is under way or scheduled
+};
+
+}  // namespace synod::broker::replication
