@@ -363,6 +363,8 @@ class Cluster {
       add("directories reopened", broker->counts().reopened);
       add("replicas moved between directories", broker->counts().moved);
       add("crashes during a move", broker->counts().moves_crashed);
+      add("truncations of committed records", broker->truncations().committed_truncations());
+      for (const auto& volume : broker->volumes()) add("failed reads", volume->failed_reads());
       add("in-sync shrinks", broker->counts().shrinks);
       add("in-sync expands", broker->counts().expands);
     }

@@ -72,14 +72,15 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"hung directories", "frozen directories", "read-only directories", "dead directories", "unmounted directories",
-        "single disk errors", "directories reported slow", "directories reported offline", "directories reopened",
-        "replicas moved between directories", "brokers in maintenance"}) {
+        "unreadable directories", "failed reads", "single disk errors", "directories reported slow",
+        "directories reported offline", "directories reopened", "replicas moved between directories",
+        "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   if (seeds < 100) return;
   for (const std::string must :
-       {"lost directories", "wiped disks", "damaged logs", "replaced directories", "crashes during a move",
-        "stored commits retried", "aborts by an operator", "transactional ids expired",
+       {"lost directories", "wiped disks", "damaged logs", "truncations of committed records", "replaced directories",
+        "crashes during a move", "stored commits retried", "aborts by an operator", "transactional ids expired",
         "transactional batches in a passing topic", "unfinished transactions restored",
         "transactions aborted by the sweep", "transactions abandoned in a healthy cluster"}) {
     EXPECT_GT(total[must], 0u) << must;

@@ -46,6 +46,7 @@ class BrokerFaults {
   // faults_directories.cc
   void StrikeDirectory();
   void Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name);
+  void FailReads(SimBroker& broker, SimVolume& volume);
   void FailOnce(SimBroker& broker, SimVolume& volume);
   void MoveReplicas(SimBroker& broker, SimVolume& target);
   void Maintain(SimBroker& broker);

@@ -29,7 +29,7 @@ void BrokerFaults::StrikeDirectory() {
   using Trouble = SimVolume::Trouble;
   SimBroker& broker = Any();
   SimVolume& volume = AnyVolume(broker);
-  switch (random_.Below(12)) {
+  switch (random_.Below(13)) {
     case 0:
     case 1:
       return Disturb(broker, volume, Trouble::kHung, "hung");
@@ -46,6 +46,8 @@ void BrokerFaults::StrikeDirectory() {
       return FailOnce(broker, volume);
     case 7:
       return Maintain(broker);
+    case 8:
+      return FailReads(broker, volume);
     default:
       return MoveReplicas(broker, volume);
   }
@@ -61,6 +63,25 @@ void BrokerFaults::Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trou
     say_(volume.path() + " heals");
     broker.Heal(volume);
   });
+}
+
+// On one disk, or on storage that all brokers share (B27).
+void BrokerFaults::FailReads(SimBroker& broker, SimVolume& volume) {
+  ReadErrors errors;
+  // Errors that spare some reads can last long enough to count as a bad sector, which is a loss like those of
+  // SpoilDisk.
+  if (fragile_ == nullptr && (restores_ == nullptr || judge_->Unsettled().empty()) && random_.OneIn(2)) {
+    fragile_ = &broker;
+    errors = random_.OneIn(2) ? ReadErrors{".log", 1} : ReadErrors{"", random_.Between(2, 10)};
+  }
+  const bool shared = random_.OneIn(3);
+  for (const auto& each : *brokers_) {
+    for (const auto& disk : each->volumes()) {
+      if ((!shared && disk.get() != &volume) || disk->trouble() != SimVolume::Trouble::kNone) continue;
+      disk->ChooseReadErrors(errors);
+      Disturb(*each, *disk, SimVolume::Trouble::kUnreadable, "unreadable");
+    }
+  }
 }
 
 void BrokerFaults::FailOnce(SimBroker& broker, SimVolume& volume) {

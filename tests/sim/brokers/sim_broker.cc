@@ -139,7 +139,12 @@ void SimBroker::Build() {
     vanished_ = std::all_of(volumes_.begin(), volumes_.end(), [](const auto& volume) { return volume->may_fail(); });
     return Fail(status);
   }
-  process.loop->AfterEachTask([this] { node()->CheckInvariants(); });
+  truncations_.OnRestart();
+  process.loop->AfterEachTask([this] {
+    node()->CheckInvariants();
+    if (const std::string wrong = truncations_.Check(node()->replicas()); !wrong.empty())
+      Fail(absl::InternalError(wrong));
+  });
   process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
 }
 
@@ -435,6 +440,7 @@ bool SimBroker::Damage(const TopicPartition& partition) {
   });
   if (known->segments.empty()) return false;
   const broker::log::Segment& segment = known->segments[random_.Below(known->segments.size())];
+  truncations_.OnRot();
   disk->FlipBit(directory + segment.LogName(), random_.Below(segment.bytes), static_cast<int>(random_.Below(8)));
   return true;
 }

@@ -19,6 +19,7 @@
 #include "tests/sim/brokers/record_truth.h"
 #include "tests/sim/brokers/served.h"
 #include "tests/sim/brokers/sim_volume.h"
+#include "tests/sim/brokers/truncation_checker.h"
 #include "tests/sim/brokers/wire.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_file.h"
@@ -95,6 +96,7 @@ class SimBroker {
   // All records up to `end` as this replica has them; nullopt: it cannot read them all, and knows so from now on.
   std::optional<std::string> Bytes(const broker::TopicPartition& partition, int64_t end) const;
   const Counts& counts() const { return counts_; }
+  const TruncationChecker& truncations() const { return truncations_; }
   // The transactions that its sweep has aborted, in all its incarnations.
   uint64_t SweptTransactions() const;
   // A fatal stop or an offline directory that no injected fault explains.
@@ -155,6 +157,7 @@ class SimBroker {
   Calls stray_calls_{network_, -id_, &stray_loop_};  // repeated requests, which no fault of this broker stops
   uint64_t swept_ = 0;                               // by earlier incarnations
   Counts counts_;
+  TruncationChecker truncations_;
   std::optional<std::string> fatal_;
 };
 

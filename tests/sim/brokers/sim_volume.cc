@@ -1,6 +1,7 @@
 #include "tests/sim/brokers/sim_volume.h"
 
 #include <deque>
+#include <optional>
 #include <utility>
 
 #include "coordinator/base/check.h"
@@ -81,7 +82,7 @@ void SimVolume::Crash(CrashKind kind) {
 }
 
 void SimVolume::Replace() {
-  disk_ = std::make_unique<SimDisk>();
+  disk_ = std::make_unique<ReadErrorDisk>(random_.Fork());
   SYNOD_CHECK(disk_->CreateDirectories(path_).ok());
   trouble_ = Trouble::kNone;
 }
@@ -97,8 +98,6 @@ void SimVolume::Begin(Trouble trouble) {
 
 bool SimVolume::Heal(bool closed) {
   const Trouble was = std::exchange(trouble_, Trouble::kNone);
-  // Files that were open when a device vanished stay unusable. A read error alone would count as damage (D14).
-  abandoned_ |= was == Trouble::kDead && !closed;
   UpdateOutage();
   if (threads_ != nullptr) {
     for (Thread* const thread : {&threads_->syncs, &threads_->worker, &threads_->reads}) thread->Resume();
@@ -141,6 +140,7 @@ absl::Status SimVolume::Verify() const {
 void SimVolume::UpdateOutage() {
   const bool read_only = abandoned_ || trouble_ == Trouble::kReadOnly;
   disk_->SetOutage(trouble_ == Trouble::kDead ? Outage::kDead : read_only ? Outage::kReadOnly : Outage::kNone);
+  disk_->SetReadErrors(trouble_ == Trouble::kUnreadable ? std::optional(read_errors_) : std::nullopt);
 }
 
 }  // namespace synod::sim

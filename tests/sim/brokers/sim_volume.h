@@ -5,8 +5,10 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "broker/log/volume.h"
+#include "tests/sim/brokers/read_error_disk.h"
 #include "tests/sim/world.h"
 #include "tests/support/sim_file.h"
 
@@ -17,11 +19,12 @@ class SimVolume final : private broker::log::StallGuard {
  public:
   enum class Trouble : uint8_t {
     kNone,
-    kHung,       // its threads wait
-    kFrozen,     // so does the loop, which abandons a call
-    kReadOnly,   // changes fail
-    kDead,       // reads fail too
-    kUnmounted,  // the path is an empty directory; begins only while the broker is down
+    kHung,        // its threads wait
+    kFrozen,      // so does the loop, which abandons a call
+    kReadOnly,    // changes fail
+    kDead,        // reads fail too
+    kUnreadable,  // only reads fail, and the broker's probe of the directory does not notice
+    kUnmounted,   // the path is an empty directory; begins only while the broker is down
   };
 
   SimVolume(std::string path, Random random);
@@ -35,6 +38,8 @@ class SimVolume final : private broker::log::StallGuard {
 
   // REQUIRES: trouble() is kNone.
   void Begin(Trouble trouble);
+  // What kUnreadable does from its next beginning on.
+  void ChooseReadErrors(ReadErrors errors) { read_errors_ = std::move(errors); }
   // `closed`: the broker has no log open here, so the disk may be mounted anew and lose what was not synced. False: the
   // broker wrote below the mount point.
   [[nodiscard]] bool Heal(bool closed);
@@ -48,6 +53,7 @@ class SimVolume final : private broker::log::StallGuard {
 
   const std::string& path() const { return path_; }
   SimDisk& disk() { return *disk_; }
+  uint64_t failed_reads() const { return disk_->failed_reads(); }
   Trouble trouble() const { return trouble_; }
   // An injected fault explains that the directory is offline.
   bool may_fail() const { return may_fail_ || disk_->stopped(); }
@@ -68,7 +74,8 @@ class SimVolume final : private broker::log::StallGuard {
 
   const std::string path_;
   Random random_;
-  std::unique_ptr<SimDisk> disk_;
+  std::unique_ptr<ReadErrorDisk> disk_;
+  ReadErrors read_errors_;
   std::unique_ptr<Threads> threads_;  // of the running process
   Trouble trouble_ = Trouble::kNone;
   int slow_ = 1;

@@ -1,0 +1,39 @@
+#include "tests/sim/brokers/truncation_checker.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace synod::sim {
+
+std::string TruncationChecker::Check(broker::replication::Replicas* replicas) {
+  std::string wrong;
+  for (const auto& directory : replicas->directories()) {
+    for (const auto& [key, time_ms] : directory->quarantine()->truncated()) {
+      const int64_t end = directory->quarantine()->contents().at(key).end_offset;
+      if (end >= 0 && copy_ends_.try_emplace(key.first, end).first->second != end)
+        wrong = key.second.topic + " has lost records in quarantine (B28)";
+    }
+  }
+  replicas->ForEach([&](const broker::replication::Partition* partition) {
+    if (wrong.empty()) wrong = CheckReplica(*partition);
+  });
+  return wrong;
+}
+
+std::string TruncationChecker::CheckReplica(const broker::replication::Partition& partition) {
+  const broker::log::PartitionLog& log = *partition.log();
+  if (log.damaged_from() >= 0 && !rotted_)
+    return partition.name().ToString() + " counts as corrupt, but no byte has changed (B27)";
+  const Seen before = std::exchange(seen_[{partition.topic_id(), partition.name().partition}],
+                                    {partition.high_watermark(), partition.rewrites()});
+  if (partition.rewrites() <= before.rewrites || log.end_offset() >= before.high_watermark) return "";
+  const bool recopies = log.settings().compact && log.end_offset() == log.start_offset();  // B19
+  if (recopies) return "";
+  const std::string prefix = partition.name().ToString() + "-truncated-";
+  for (const auto& [key, time_ms] : partition.directory()->quarantine()->truncated()) {
+    if (key.second.topic.starts_with(prefix) && used_.insert(key.first).second) return "";
+  }
+  return absl::StrCat(partition.name().ToString(), " was truncated to ", log.end_offset(),
+                      ", below its high watermark ", before.high_watermark, ", and nothing was set aside (B28)");
+}
+
+}  // namespace synod::sim
