@@ -202,6 +202,8 @@ Operation WithoutWatch(const ReadOp& op) {
 }
 
 Error Reader::operator()(const MultiRead& op) {
+  // A short name takes as long to list as this much data takes to copy.
+  constexpr size_t kBytesPerListedChild = 256;
   const size_t bytes_max = op.large ? kLargeMultiReadBytesMax : kMultiReadBytesMax;
   if (op.ops.size() > (op.large ? bytes_max / kMultiReadPartBytes : kMultiReadOpsMax)) return Error::kTooLarge;
   size_t bytes = op.large ? op.ops.size() * kMultiReadPartBytes : 0;
@@ -211,7 +213,7 @@ Error Reader::operator()(const MultiRead& op) {
     Reply& part = reply_->reads.emplace_back();
     ExecuteRead(operation, context_, &part);
     part.operation = static_cast<uint8_t>(operation.index());
-    bytes += BytesOfReply(part);
+    bytes += BytesOfReply(part) + (op.large ? part.children.size() * kBytesPerListedChild : 0);
     if (bytes > bytes_max && reply_->reads.size() > 1) {
       reply_->reads.clear();
       reply_->message = "the combined results are too large; split the multiRead into smaller ones";
