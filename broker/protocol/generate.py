@@ -275,6 +275,27 @@ def find_error(field, name):
     return f"if ({name} != 0) return true;" if field.name.endswith("error_code") else None
 
 
+def measure_struct(struct, nested):
+    """Measure adds the struct to a RequestSize. Strings of a `nested` one that precede its lists are the names of their elements."""
+    lines = [f"static void Measure([[maybe_unused]] const {struct.path}& m, [[maybe_unused]] size_t name_bytes, [[maybe_unused]] RequestSize* size) {{"]
+    for field in struct.fields:
+        optional = "optional" in field.cpp_type()
+        value, given = (f"(*m.{field.name})", f"if (m.{field.name}) ") if optional else (f"m.{field.name}", "")
+        if field.list:
+            lines.append(f"  {given}size->Count({value}.size(), name_bytes);")
+        if field.struct or field.type == "str":
+            each, element = (f"for (const auto& element : {value}) ", "element") if field.list else ("", value)
+            names = "name_bytes += " * (nested and not field.list)
+            note = f"{names}size->Note({element}{', false' * (field.name == 'committed_metadata')});"
+            lines.append(f"  {given}{each}" + (f"Measure({element}, name_bytes, size);" if field.struct else note))
+    return lines + ["}", ""]
+
+
+def define_size(message):
+    lines = [line for struct in message.structs() for line in measure_struct(struct, struct is not message)]
+    return lines + [f"template RequestSize SizeOf(const {message.name}&);", ""]
+
+
 def define_message(api, direction):
     message = api.messages[direction]
     lines = []
@@ -282,12 +303,13 @@ def define_message(api, direction):
         lines += read_struct(struct, api.flexible) + write_struct(struct, api.flexible)
     lines.append(f"void {message.name}::Encode(int16_t version, std::string* out) const {{")
     records = visit(message, count_records)
+    array_bytes = "std::min(max_array_bytes, kRequestArrayBytesMax)" if direction == "Request" else "max_array_bytes"
     if records:
         lines += ["  size_t bytes = 0;"] + records + ["  MakeRoom(bytes, out);"]
     lines += ["  Writer writer(out, version >= kFlexibleVersion);", "  Write(writer, version, *this);", "}", "",
               f"absl::StatusOr<{message.name}> {message.name}::Decode(std::string_view body, int16_t version, size_t max_array_bytes) {{",
               f"  absl::StatusOr<{message.name}> message(absl::in_place);",
-              "  Reader in(body, version >= kFlexibleVersion, max_array_bytes);",
+              f"  Reader in(body, version >= kFlexibleVersion, {array_bytes});",
               "  const bool known = version >= kMinVersion && version <= kMaxVersion;",
               "  if (known) Read(in, version, &*message);",
               f'  if (!known || !in.ok()) message = Malformed("{api.name} {direction.lower()}", version, known);',
@@ -299,9 +321,11 @@ def define_message(api, direction):
 
 def source(apis):
     lines = ["// Made by broker/protocol/generate.py from broker/protocol/messages.txt.", '#include "broker/protocol/messages.h"', "",
-             '#include "broker/protocol/structs.h"', "", "namespace synod::broker::protocol {", ""]
+             '#include "broker/protocol/request_size.h"', '#include "broker/protocol/structs.h"', "", "namespace synod::broker::protocol {", "",
+             "template <typename Request>", "RequestSize SizeOf(const Request& request) {", "  RequestSize size;", "  Measure(request, 0, &size);",
+             "  return size;", "}", ""]
     for api in apis:
-        lines += define_message(api, "Request") + define_message(api, "Response")
+        lines += define_message(api, "Request") + define_size(api.messages["Request"]) + define_message(api, "Response")
     lines += ["const KnownApi* FindApi(int16_t key) {", "  static constexpr KnownApi kApis[] = {"]
     lines += [f'      {{ApiKey::k{api.name}, "{api.name}", {api.first}, {api.last}, {api.flexible}}},' for api in apis]
     return lines + ["  };", "  for (const KnownApi& api : kApis) {", "    if (static_cast<int16_t>(api.key) == key) return &api;", "  }",

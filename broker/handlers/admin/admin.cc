@@ -7,6 +7,7 @@
 #include "broker/handlers/admin/brokers/describe_cluster.h"
 #include "broker/handlers/admin/brokers/unregister_broker.h"
 #include "broker/handlers/authorization/authorization.h"
+#include "broker/handlers/dispatch/request_limits.h"
 #include "broker/handlers/dispatch/unsupported.h"
 #include "broker/handlers/metadata/topic_partitions.h"
 
@@ -51,7 +52,7 @@ void Admin::Serve(Dispatch* dispatch) {
   });
   ServeUnsupported(dispatch);
   ServeAcls(parts_, dispatch);
-  InstallAuthorization(parts_, dispatch);
+  dispatch->SetGate(MakeRequestLimits(parts_.image, MakeAuthorization(parts_, dispatch)));
 }
 
 }  // namespace synod::broker::handlers

@@ -136,9 +136,9 @@ class AuthorizationGate final : public Gate {
 
 }  // namespace
 
-void InstallAuthorization(const AdminParts& parts, Dispatch* dispatch) {
-  if (parts.options->authorizer || dispatch->audit() != nullptr)
-    dispatch->SetGate(std::make_unique<AuthorizationGate>(parts, dispatch));
+std::unique_ptr<Gate> MakeAuthorization(const AdminParts& parts, Dispatch* dispatch) {
+  if (!parts.options->authorizer && dispatch->audit() == nullptr) return nullptr;
+  return std::make_unique<AuthorizationGate>(parts, dispatch);
 }
 
 }  // namespace synod::broker::handlers

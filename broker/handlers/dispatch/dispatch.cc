@@ -10,6 +10,15 @@ namespace synod::broker::handlers {
 using protocol::ApiVersionsRequest;
 using protocol::ApiVersionsResponse;
 
+namespace {
+
+// Checked before a request is decoded. Records and assignments have limits of their own, with error codes.
+size_t BodyBytesMax(protocol::ApiKey key) {
+  return key == protocol::ApiKey::kProduce || key == protocol::ApiKey::kSyncGroup ? SIZE_MAX : 16 << 20;
+}
+
+}  // namespace
+
 // ---- Exchange ----
 
 Exchange::Exchange(ApiFigures* figures, const Clock* clock, const protocol::RequestHeader& header, bool silent,
@@ -93,6 +102,12 @@ void Dispatch::Handle(std::string_view frame, const Client& client, Answer answe
   Api& api = found->second;
   ++api.figures->requests;
   api.figures->bytes_in += frame.size();
+  if (const size_t limit = BodyBytesMax(static_cast<protocol::ApiKey>(header->api_key)); header->body.size() > limit) {
+    ++api.figures->errors;
+    return Close(absl::StrCat("a request with API key ", header->api_key, " has ", header->body.size(),
+                              " bytes, and the limit is ", limit, "; send less at a time"),
+                 std::move(answer));
+  }
   if (api.served.Contains(header->api_version)) {
     // It precedes every login, so strangers could otherwise slow down all users.
     const bool exempt = header->api_key == static_cast<int16_t>(protocol::ApiKey::kApiVersions) &&

@@ -20,6 +20,7 @@ namespace {
 
 constexpr int16_t kHasNullForAll = 1;  // before it an empty list meant all topics
 constexpr int16_t kSelectsByTopicId = 12;
+constexpr size_t kAutoCreationsMax = 200;  // for one request; for the others the client is told to ask again
 
 bool AsksForAll(const protocol::MetadataRequest& request, int16_t version) {
   return !request.topics || (version < kHasNullForAll && request.topics->empty());
@@ -38,6 +39,7 @@ struct Metadata::Question {
   std::vector<std::string> names;             // each once, in the order asked for
   std::map<std::string, ErrorCode> refusals;  // topics that could not be created
   std::optional<PartitionBudget> budget;      // of all that are created
+  size_t planned = 0;                         // topics whose creation was tried
   size_t open = 0;                            // waits that have not ended
 };
 
@@ -134,6 +136,7 @@ void Metadata::CreateIfMissing(const std::string& name, Question* question) {
                         name);
     return;
   }
+  if (ProblemOfTopicName(name) || ++question->planned > kAutoCreationsMax) return;
   if (!question->budget) question->budget.emplace(parts_);
   const TopicPlan plan = PlanTopic(parts_, {.name = name}, &*question->budget);
   if (plan.outcome.error == ErrorCode::kTopicAlreadyExists) return;  // the one before it is still being deleted

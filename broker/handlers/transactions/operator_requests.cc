@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/handlers/dispatch/gathering.h"
+#include "coordinator/base/log.h"
 #include "re2/re2.h"
 
 namespace synod::broker::handlers {
@@ -20,13 +21,35 @@ bool IsTransactionState(std::string_view name) {
   return name == "Dead" || name == "PrepareEpochFence";  // only Kafka has these
 }
 
-void ListTransactions(const DataParts& parts, const transaction::Coordinator* coordinator, const RequestInfo&,
+// Null if the pattern is invalid or too large. RE2's own limits apply only after parsing, which takes long for Unicode
+// classes, so the text is checked first.
+std::unique_ptr<RE2> CompileIdPattern(const std::string& text) {
+  constexpr size_t kBytesMax = 1024;
+  constexpr int kUnicodeClassesMax = 8;
+  constexpr int kInstructionsMax = 1000;
+  if (text.size() > kBytesMax) return nullptr;
+  int classes = 0;
+  for (size_t i = 0; i + 1 < text.size(); ++i) {
+    if (text[i] != '\\') continue;
+    ++i;
+    if (text[i] == 'p' || text[i] == 'P') ++classes;
+  }
+  if (classes > kUnicodeClassesMax) return nullptr;
+  RE2::Options options(RE2::Quiet);
+  options.set_max_mem(1 << 20);
+  auto pattern = std::make_unique<RE2>(text, options);
+  if (!pattern->ok() || pattern->ProgramSize() > kInstructionsMax) return nullptr;
+  return pattern;
+}
+
+void ListTransactions(const DataParts& parts, const transaction::Coordinator* coordinator, const RequestInfo& info,
                       const protocol::ListTransactionsRequest& request,
                       Respond<protocol::ListTransactionsResponse> respond) {
-  constexpr int kPatternSizeMax = 1000;  // instructions; it runs on the loop, once for each id
-  const RE2 pattern(request.transactional_id_pattern.value_or(""), RE2::Quiet);
-  if (!pattern.ok() || pattern.ProgramSize() > kPatternSizeMax)
-    return respond({.error_code = Code(ErrorCode::kInvalidRegularExpression)});
+  const std::unique_ptr<RE2> pattern = CompileIdPattern(request.transactional_id_pattern.value_or(""));
+  if (pattern == nullptr) return respond({.error_code = Code(ErrorCode::kInvalidRegularExpression)});
+  // Matching runs on the loop, and at worst executes each instruction for each byte of each id.
+  constexpr size_t kMatchStepsMax = 50'000'000;
+  size_t steps = 0;
   const std::set<std::string_view> states(request.state_filters.begin(), request.state_filters.end());
   const std::set<int64_t> producers(request.producer_id_filters.begin(), request.producer_id_filters.end());
   protocol::ListTransactionsResponse response;
@@ -40,10 +63,20 @@ void ListTransactions(const DataParts& parts, const transaction::Coordinator* co
     if (!states.empty() && !states.contains(state)) return;
     if (!producers.empty() && !producers.contains(record.producer.id)) return;
     if (request.duration_filter >= 0 && now_ms - record.start_ms <= request.duration_filter) return;
-    if (!pattern.pattern().empty() && !RE2::FullMatch(id.name(), pattern)) return;
+    if (!pattern->pattern().empty()) {
+      steps += static_cast<size_t>(pattern->ProgramSize()) * id.name().size();
+      if (steps > kMatchStepsMax || !RE2::FullMatch(id.name(), *pattern)) return;
+    }
     response.transaction_states.push_back({id.name(), record.producer.id, std::string(state)});
   });
   if (error != ErrorCode::kNone) return respond({.error_code = Code(error)});
+  if (steps > kMatchStepsMax) {
+    SLOG_WARN_LIMITED(
+        "refused ListTransactions from {}: its pattern needs {} steps for this broker's ids, and the limit is {}; use "
+        "a simpler pattern or add a filter",
+        info.client_host, steps, kMatchStepsMax);
+    return respond({.error_code = Code(ErrorCode::kInvalidRegularExpression)});
+  }
   respond(response);
 }
 

@@ -54,9 +54,15 @@ EntryResult EditList(const std::string& name, const std::string& items, bool app
     return absl::StrSplit(cluster::NormalizedValue(cluster::ConfigType::kList, text), ',', absl::SkipEmpty());
   };
   std::vector<std::string> list = split(at == config->end() ? setting->default_value : absl::string_view(at->second));
-  for (const std::string& item : split(items)) {
-    if (!append) std::erase(list, item);
-    if (append && std::find(list.begin(), list.end(), item) == list.end()) list.push_back(item);
+  const std::vector<std::string> given = split(items);
+  if (append) {
+    std::set<std::string> present(list.begin(), list.end());
+    for (const std::string& item : given) {
+      if (present.insert(item).second) list.push_back(item);
+    }
+  } else {
+    const std::set<std::string> removed(given.begin(), given.end());
+    std::erase_if(list, [&removed](const std::string& item) { return removed.contains(item); });
   }
   (*config)[name] = absl::StrJoin(list, ",");
   return {};
@@ -143,11 +149,11 @@ void Configs::List(const RequestInfo& info, const protocol::ListConfigResourcesR
 void Configs::Describe(const RequestInfo& /*info*/, const protocol::DescribeConfigsRequest& request,
                        Respond<protocol::DescribeConfigsResponse> respond) {
   WhenCurrent(parts_, TopicsOf(request.resources), false, [this, request, respond = std::move(respond)]() mutable {
-    protocol::DescribeConfigsResponse response;
-    std::set<std::pair<int8_t, std::string>> seen;
-    for (const auto& resource : request.resources) {
-      if (!seen.emplace(resource.resource_type, resource.resource_name).second) continue;
-      auto& out = response.results.emplace_back();
+    auto answer = std::make_shared<Gathering<protocol::DescribeConfigsResponse>>(std::move(respond));
+    auto describe = [this, request, answer, seen = std::set<std::pair<int8_t, std::string>>()](size_t i) mutable {
+      const auto& resource = request.resources[i];
+      if (!seen.emplace(resource.resource_type, resource.resource_name).second) return;
+      auto& out = answer->response.results.emplace_back();
       out.resource_type = resource.resource_type;
       out.resource_name = resource.resource_name;
       const ConfigResource named{static_cast<ConfigResource::Type>(resource.resource_type), resource.resource_name};
@@ -158,7 +164,7 @@ void Configs::Describe(const RequestInfo& /*info*/, const protocol::DescribeConf
       }
       out.error_code = outcome.code();
       out.error_message = outcome.text();
-      if (!outcome.ok()) continue;
+      if (!outcome.ok()) return;
       out.configs = DescribeResource(parts_, process_, named);
       const auto& keys = resource.configuration_keys;
       std::erase_if(out.configs, [&](const DescribedConfig& config) {
@@ -168,8 +174,8 @@ void Configs::Describe(const RequestInfo& /*info*/, const protocol::DescribeConf
         if (!request.include_synonyms) config.synonyms.clear();
         if (!request.include_documentation) config.documentation.reset();
       }
-    }
-    respond(response);
+    };
+    ForEachInSlices(parts_, request.resources.size(), std::move(describe), [answer] { answer->Close(); });
   });
 }
 
@@ -212,7 +218,7 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
           return ConfigResource{static_cast<ConfigResource::Type>(resource.resource_type), resource.resource_name};
         };
         for (const auto& resource : request.resources) ++times[named(resource)];
-        for (size_t i = 0; i < request.resources.size(); ++i) {
+        auto alter = [this, request, make_edit, answer, named, times = std::move(times)](size_t i) mutable {
           const auto& resource = request.resources[i];
           answer->response.responses[i].resource_type = resource.resource_type;
           answer->response.responses[i].resource_name = resource.resource_name;
@@ -231,8 +237,8 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
           } else {
             Alter(named(resource), request.validate_only, make_edit(resource), std::move(done));
           }
-        }
-        answer->Close();
+        };
+        ForEachInSlices(parts_, request.resources.size(), std::move(alter), [answer] { answer->Close(); });
       });
 }
 

@@ -124,7 +124,7 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
     const bool may_resize = request.allow_replication_factor_change;
     answer->response.allow_replication_factor_change = may_resize;
     answer->response.responses.resize(request.topics.size());
-    for (size_t i = 0; i < request.topics.size(); ++i) {
+    auto reassign = [this, request, answer, may_resize](size_t i) {
       const TopicRequest& topic = request.topics[i];
       answer->response.responses[i].name = topic.name;
       auto outcomes = std::make_shared<std::vector<EntryResult>>(topic.partitions.size());
@@ -144,8 +144,8 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
         return {};
       };
       ChangeTopic(parts_, topic.name, edit, std::move(done));
-    }
-    answer->Close();
+    };
+    ForEachInSlices(parts_, request.topics.size(), std::move(reassign), [answer] { answer->Close(); });
   });
 }
 

@@ -113,6 +113,20 @@ void WhenCurrent(const AdminParts& parts, const std::vector<std::string>& topics
   });
 }
 
+void ForEachInSlices(const AdminParts& parts, size_t count, absl::AnyInvocable<void(size_t)> step,
+                     absl::AnyInvocable<void()> done, size_t first) {
+  constexpr size_t kSliceEntries = 100;
+  const size_t end = std::min(count, first + kSliceEntries);
+  for (size_t i = first; i < end; ++i) step(i);
+  if (end == count) return done();
+  // Unlike a task of the executor, a wait is cancelled when the handlers are destroyed.
+  parts.waits->Until(
+      "", absl::Milliseconds(1), [] { return false; },
+      [parts, count, end, step = std::move(step), done = std::move(done)](bool) mutable {
+        ForEachInSlices(parts, count, std::move(step), std::move(done), end);
+      });
+}
+
 void ChangeTopic(const AdminParts& parts, const std::string& topic, TopicEdit edit, Done done) {
   auto change = std::make_shared<Change>();
   change->parts = parts;

@@ -17,6 +17,11 @@ namespace synod::broker::handlers {
 void WhenCurrent(const AdminParts& parts, const std::vector<std::string>& topics, bool doubt_existing,
                  absl::AnyInvocable<void()> then);
 
+// Calls `step` with each number from `first` to below `count`, and then `done`. After every hundred entries the loop
+// serves other clients, so the image may change between steps. Fewer entries are finished inside this call.
+void ForEachInSlices(const AdminParts& parts, size_t count, absl::AnyInvocable<void(size_t)> step,
+                     absl::AnyInvocable<void()> done, size_t first = 0);
+
 // What is to become of the topic: changes it, or refuses. Called again, with the topic as it is then, if somebody else
 // changed it first.
 using TopicEdit = std::function<EntryResult(cluster::TopicInfo*)>;

@@ -52,6 +52,16 @@ TopicPlan Plan(const AdminParts& parts, const CreateTopicsRequest::Topics& topic
   return PlanTopic(parts, wish, budget);
 }
 
+// All topics of a request grow before the image shows any of it, so they share one budget.
+EntryResult TakeGrowth(const cluster::ClusterImage& image, const CreatePartitionsRequest::Topics& wish,
+                       PartitionBudget* budget) {
+  const cluster::TopicInfo* const topic = image.topic(wish.name);
+  if (topic == nullptr || topic->partitions.empty() || std::cmp_less_equal(wish.count, topic->partitions.size()))
+    return {};
+  return budget->Take(static_cast<size_t>(wish.count) - topic->partitions.size(),
+                      topic->partitions.front().replicas.size());
+}
+
 // What the topic is, or would be.
 void Describe(const AdminParts& parts, const TopicPlan& plan, CreateTopicsResponse::Topics* out) {
   const size_t replicas = plan.topic.partitions.front().replicas.size();
@@ -83,10 +93,11 @@ void Topics::CreateAll(const RequestInfo& info, const CreateTopicsRequest& reque
   auto answer = std::make_shared<Gathering<CreateTopicsResponse>>(std::move(respond));
   std::map<std::string, int> times;
   for (const auto& topic : request.topics) ++times[topic.name];
-  PartitionBudget budget(parts_);
-  for (const auto& topic : request.topics) {
+  auto create = [this, info, request, answer, times = std::move(times),
+                 budget = PartitionBudget(parts_)](size_t entry) mutable {
+    const auto& topic = request.topics[entry];
     const int count = std::exchange(times[topic.name], 0);
-    if (count == 0) continue;  // a repeated name gets one entry
+    if (count == 0) return;  // a repeated name gets one entry
     const size_t i = answer->response.topics.size();
     auto& out = answer->response.topics.emplace_back();
     out.name = topic.name;
@@ -99,7 +110,7 @@ void Topics::CreateAll(const RequestInfo& info, const CreateTopicsRequest& reque
     if (!plan.outcome.ok() || request.validate_only) {
       out.error_code = plan.outcome.code();
       out.error_message = plan.outcome.text();
-      continue;
+      return;
     }
     out.topic_id = plan.topic.id;
     answer->Open();
@@ -108,8 +119,8 @@ void Topics::CreateAll(const RequestInfo& info, const CreateTopicsRequest& reque
                 answer->response.topics[i].error_message = outcome.text();
                 answer->Close();
               }));
-  }
-  answer->Close();
+  };
+  ForEachInSlices(parts_, request.topics.size(), std::move(create), [answer] { answer->Close(); });
 }
 
 void Topics::CreateOne(const TopicPlan& plan, Done done) {
@@ -155,7 +166,7 @@ void Topics::Delete(const RequestInfo& info, const DeleteTopicsRequest& request,
 
 void Topics::DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<DeleteTopicsResponse>>& answer,
                        int32_t timeout_ms) {
-  for (size_t i = 0; i < answer->response.responses.size(); ++i) {
+  auto remove = [this, info, answer, timeout_ms](size_t i) {
     auto& out = answer->response.responses[i];
     answer->Open();
     Done done = Within(parts_.executor, timeout_ms, [answer, i](const EntryResult& outcome) {
@@ -165,7 +176,7 @@ void Topics::DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<
     });
     if (out.name.has_value() != out.topic_id.empty()) {
       done({ErrorCode::kInvalidRequest, "specify either the topic name or the topic id"});
-      continue;
+      return;
     }
     const std::optional<std::string> name_given = out.name;
     const TopicId id_given = out.topic_id;
@@ -178,12 +189,12 @@ void Topics::DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<
       if (EntryResult refused = ChargeMutations(info, kDeleteTopicsKnowsQuota, topic->partitions.size());
           !refused.ok()) {
         done(std::move(refused));
-        continue;
+        return;
       }
     }
     DeleteOne(name_given, id_given, std::move(done));
-  }
-  answer->Close();
+  };
+  ForEachInSlices(parts_, answer->response.responses.size(), std::move(remove), [answer] { answer->Close(); });
 }
 
 void Topics::DeleteOne(const std::optional<std::string>& name_given, const TopicId& id_given, Done done) {
@@ -232,26 +243,29 @@ void Topics::AddPartitions(const RequestInfo& info, const CreatePartitionsReques
                            Respond<CreatePartitionsResponse> respond) {
   std::vector<std::string> names;
   for (const auto& topic : request.topics) names.push_back(topic.name);
-  WhenCurrent(parts_, names, false, [this, info, request, names, respond = std::move(respond)]() mutable {
+  WhenCurrent(parts_, names, false, [this, info, request = request, names, respond = std::move(respond)]() mutable {
     auto answer = std::make_shared<Gathering<CreatePartitionsResponse>>(std::move(respond));
     answer->response.results.resize(request.topics.size());
     std::map<std::string, int> times;
     for (const std::string& name : names) ++times[name];
-    for (size_t i = 0; i < request.topics.size(); ++i) {
-      answer->response.results[i].name = names[i];
+    auto grow = [this, info, request = std::move(request), answer, times = std::move(times),
+                 budget = PartitionBudget(parts_)](size_t i) mutable {
+      answer->response.results[i].name = request.topics[i].name;
       answer->Open();
       Done done = Within(parts_.executor, request.timeout_ms, [answer, i](const EntryResult& outcome) {
         answer->response.results[i].error_code = outcome.code();
         answer->response.results[i].error_message = outcome.text();
         answer->Close();
       });
-      if (times[names[i]] > 1) {
+      if (times[request.topics[i].name] > 1) {
         done({ErrorCode::kInvalidRequest, "the topic appears more than once in the request"});
+      } else if (EntryResult refused = TakeGrowth(*parts_.image, request.topics[i], &budget); !refused.ok()) {
+        done(std::move(refused));
       } else {
         AddTo(info, request.topics[i], request.validate_only, std::move(done));
       }
-    }
-    answer->Close();
+    };
+    ForEachInSlices(parts_, names.size(), std::move(grow), [answer] { answer->Close(); });
   });
 }
 

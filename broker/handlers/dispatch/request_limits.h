@@ -1,0 +1,16 @@
+// The limits on what one request may ask for (docs/limits.md). They apply before authorization, so that handlers and
+// authorization rules may spend time and memory on every entry of a request.
+#pragma once
+
+#include <memory>
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/handlers/dispatch/gate.h"
+
+namespace synod::broker::handlers {
+
+// A gate that closes the connection of a request that is too large, and logs why. Other requests go to `next`, or to
+// their handler if it is null, without repeats that would multiply the response and with a bounded wait.
+std::unique_ptr<Gate> MakeRequestLimits(const cluster::ClusterImage* image, std::unique_ptr<Gate> next);
+
+}  // namespace synod::broker::handlers
