@@ -6,3 +6,7 @@ set(options ENSEMBLE_ONLY LABELS full disk PROGRAMS overload_load synod-coordina
 synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL ${options}
   SHARE SYNOD_FLOOD_SECONDS=20 ${one_loop})
 synod_script_test(overload_space COMMAND overload_test.py $<TARGET_FILE:overload_load> --part space SERVERS COST 40 ${options})
+# Generated requests that are long, repeated or costly. Their option --full measures the loop, and is for use outside CI.
+set(options SERVERS COST 30 LABELS full INPUTS proto broker/protocol/messages.txt)
+synod_script_test(overload_kafka_requests COMMAND kafka_requests_test.py ${options} PROGRAMS synod-coordinator synod-broker)
+synod_script_test(overload_coordinator_requests COMMAND coordinator_requests_test.py ${options} ENSEMBLE_ONLY PROGRAMS synod-coordinator)

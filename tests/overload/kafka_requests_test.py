@@ -1,0 +1,467 @@
+"""Every Kafka request has a bounded cost: each string, array and pattern of messages.txt is made long, repeated or costly.
+
+With --full the broker has 2,000 topics, arrays are as long as the limits allow, and no request may hold the loop for 100 ms."""
+
+import contextlib
+import socket
+import struct
+import sys
+
+from tests.harness.hosts import check, equal, eventually, main
+from tests.overload.request_costs import CLOSED, FULL, ONLY, Costs
+from tests.security.kafka_wire import APIS, Codec, Connection, batch, default_of, errors
+
+TOPICS = 2000 if FULL else 20
+PARTITIONS = 200  # of the topic "big"
+REPLICAS_MAX = TOPICS + PARTITIONS + (300 if FULL else 20)
+# As docs/limits.md states them.
+STRING_MAX, SPARE_ENTRIES, SPARE_RESOURCES, SPARE_WRITES = 32_767, 50_000, 10_000, 1000
+ENTRIES_MAX = SPARE_ENTRIES + 2 * (3 * TOPICS + 1 + 2 * PARTITIONS)
+RESPONSE_MAX_BYTES = 64 << 20
+INVALID_REGULAR_EXPRESSION, POLICY_VIOLATION = 128, 44
+PATTERNS = {
+    "Unicode classes": r"\pL" * 2700,
+    "a few Unicode classes": r"(?i)[^\pL]" * 8,
+    "folded ranges": r"(?i)[\x{0}-\x{10fff}]" * 48,
+    "nested repeats": r"(.*\.?){1,800}v2",
+    "many repeats": "a{1,1000}" * 113,
+    "many states": ".*x.{100}",
+}
+
+# What makes a request valid and about something that exists and is large: by the field's name, or by API and name.
+SAMPLES = {
+    "name": "big",
+    "topic": "big",
+    "topic_name": "big",
+    "topic_names": "big",
+    "resource_name": "big",
+    "subscribed_topic_names": "big",
+    "group_id": "offsets",
+    "groups_names": "offsets",
+    "groups": "classic",
+    "group_ids": "consumer",
+    "key": "offsets",
+    "coordinator_keys": "offsets",
+    "transactional_id": "open",
+    "transactional_ids": "open",
+    "InitProducerId.transactional_id": "other",
+    "EndTxn.transactional_id": "other",
+    "transaction_timeout_ms": 600_000,
+    "timeout_ms": 1000,
+    "acks": 1,
+    "partition_max_bytes": 1 << 20,
+    "committed_metadata": "m" * 100,
+    "JoinGroup.group_id": "joined",
+    "JoinGroup.group_instance_id": "instance",
+    "session_timeout_ms": 600_000,
+    "rebalance_timeout_ms": 10,
+    "protocol_type": "consumer",
+    "SyncGroup.group_id": "classic",
+    "LeaveGroup.group_id": "classic",
+    "generation_id": 1,
+    "TxnOffsetCommit.generation_id": -1,
+    "ConsumerGroupHeartbeat.group_id": "beating",
+    "ConsumerGroupHeartbeat.member_id": "member",
+    "ConsumerGroupHeartbeat.topic_partitions": [],
+    "CreateTopics.name": "new",
+    "num_partitions": 1,
+    "replication_factor": 1,
+    "CreateTopics.assignments": [],
+    "broker_ids": 1,
+    "replicas": 1,
+    "count": PARTITIONS + 1,
+    "CreatePartitions.assignments": None,
+    "DeleteTopics.name": None,
+    "Configs.name": "cleanup.policy",
+    "Configs.value": "delete",
+    "configuration_keys": None,
+    "include_synonyms": True,
+    "include_documentation": True,
+    "resource_type": 2,
+    "resource_types": 2,
+    "cursor": None,
+    "resource_type_filter": 1,
+    "pattern_type_filter": 1,
+    "principal": "User:ANONYMOUS",
+    "host": "*",
+    "operation": 2,
+    "permission_type": 3,
+    "entity_type": "user",
+    "entity_name": "user",
+    "match_type": 2,
+    "AlterClientQuotas.key": "producer_byte_rate",
+    "Ops.value": 1e9,
+    "AlterUserScramCredentials.mechanism": 1,
+    "iterations": 4096,
+    "salt": b"s" * 16,
+    "salted_password": b"p" * 32,
+    "deletions": [],
+    "forgotten_topics_data": [],
+    "state_filters": [],
+    "producer_id_filters": [],
+    "states_filter": "Empty",
+    "types_filter": "classic",
+    "client_software_name": "test",
+    "client_software_version": "1",
+    "include_authorized_operations": True,
+    "include_topic_authorized_operations": True,
+}
+
+
+def topic_name(number):
+    return f"t{number:06}"
+
+
+class Encoded:
+    """The elements of an array, already encoded: Python would take longer to encode them one by one than the broker to serve them."""
+
+    def __init__(self, count, data):
+        self.count, self.data = count, data
+
+    def __len__(self):
+        return self.count
+
+    def __iter__(self):
+        yield self
+
+
+class FastCodec(Codec):
+    def write_one(self, field, value):
+        return value.data if isinstance(value, Encoded) else super().write_one(field, value)
+
+
+def paths(layout, above=()):
+    for field in layout.fields:
+        yield (*above, field)
+        if field.struct:
+            yield from paths(field.struct, (*above, field))
+
+
+def entries(value):
+    if isinstance(value, dict):
+        return sum(map(entries, value.values()))
+    return len(value) + sum(map(entries, value)) if isinstance(value, list) else 0
+
+
+class Shapes:
+    """The requests of one API in one version."""
+
+    def __init__(self, api, version, cluster):
+        self.api, self.codec, self.cluster = api, FastCodec(api, version), cluster
+
+    def fields(self, layout):
+        return self.codec.fields(layout, False)
+
+    def given(self, layout, field):
+        names = (f"{layout.name}.{field.name}", f"{self.api.name}.{field.name}", field.name)
+        return next(((self.cluster.samples[name],) for name in names if name in self.cluster.samples), ())
+
+    def element(self, layout, field):
+        if field.struct:
+            return self.sample(field.struct)
+        given = [value for value in self.given(layout, field) if value not in (None, [])]
+        return given[0] if given else "x" if field.type == "str" else 0
+
+    def sample(self, layout):
+        values = {}
+        for field in self.fields(layout):
+            given = self.given(layout, field)
+            if given in ((None,), ([],)) or (given and not field.list):
+                values[field.name] = given[0]
+            elif field.list:
+                # Null asks for everything, which is the largest answer.
+                values[field.name] = (
+                    None
+                    if field.null_from is not None and field.struct and self.api.name == "OffsetFetch"
+                    else [self.element(layout, field)]
+                )
+            else:
+                values[field.name] = default_of(field)
+        return values
+
+    def frame(self, path, change):
+        """The sample request after `change(layout, values)` of the struct that has the last field of `path`."""
+        layout = self.api.messages["Request"]
+        request = values = self.sample(layout)
+        for field in path[:-1]:
+            inner = self.sample(field.struct)
+            values[field.name] = [inner] if field.list else inner
+            layout, values = field.struct, inner
+        change(layout, values)
+        return (
+            struct.pack(">hhih", self.api.key, self.codec.version, 1, -1)
+            + b"\0" * self.codec.flexible
+            + self.codec.write(self.api.messages["Request"], request)
+        )
+
+    def repeated(self, layout, field, count):
+        return Encoded(count, self.codec.write_one(field, self.element(layout, field)) * count)
+
+    def distinct(self, layout, field, count, length=0):
+        """Elements that differ in their first name, id or number; the first of them exist."""
+        keys = [inner for inner in self.fields(field.struct) if not inner.list] if field.struct else [field]
+        key = next((inner for inner in keys if inner.type in ("str", "uuid", "i32", "i64")), None)
+        if key is None or (length and key.type != "str"):
+            return self.repeated(layout, field, count)
+        mark = {"str": "\1" * max(length, len(topic_name(0))), "uuid": b"\1" * 16}.get(key.type, 0x01010101)
+        whole = self.codec.write_one(field, {**self.element(layout, field), key.name: mark} if field.struct else mark)
+        before, found, after = whole.partition(b"\1" * {"str": len(str(mark)), "uuid": 16}.get(key.type, 4))
+        ids = self.cluster.topic_ids
+        make = {
+            "str": lambda i: topic_name(i).ljust(length, "x").encode(),
+            "uuid": lambda i: ids[i] if i < len(ids) else i.to_bytes(16, "big"),
+        }
+        value = make.get(key.type, lambda i: i.to_bytes(len(found), "big"))
+        return Encoded(count, b"".join(before + value(i) + after for i in range(count)))
+
+    def with_value(self, path, value):
+        return self.frame(path, lambda _, values: values.update({path[-1].name: value}))
+
+    def with_list(self, path, make, count, *more):
+        """A count of None: as many as the limit on entries allows."""
+
+        def change(layout, values):
+            fitting = (ENTRIES_MAX - 20) // (1 + entries(self.element(layout, path[-1])))
+            values[path[-1].name] = make(layout, path[-1], count or fitting, *more)
+
+        return self.frame(path, change)
+
+    def with_long_name(self, path):
+        def change(layout, values):
+            values[path[-1].name] = "x" * STRING_MAX
+            values.update(
+                {field.name: self.distinct(layout, field, 40_000 if FULL else 3000) for field in self.fields(layout) if field.list}
+            )
+
+        return self.frame(path, change)
+
+
+class Cluster:
+    def __init__(self, site):
+        site.start_ensemble(1)
+        (self.broker,) = site.start_brokers(
+            [1],
+            {
+                "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer",
+                "allow.everyone.if.no.acl.found": "true",
+                "group.initial.rebalance.delay.ms": 0,
+                "max.broker.partitions": REPLICAS_MAX,
+            },
+        )
+        self.connection, self.samples, self.topic_ids = Connection(self.broker.port), dict(SAMPLES), []
+
+    def succeed(self, api, version=None, /, **values):
+        def attempt():
+            response = self.connection.ask(api, version, **values)
+            return not errors(response) and response
+
+        return eventually(attempt, f"{api} succeeds", 60)
+
+    def create_topics(self, names, partitions=1):
+        topics = [{"name": name, "num_partitions": partitions, "replication_factor": 1} for name in names]
+        return [topic["topic_id"] for topic in self.succeed("CreateTopics", topics=topics)["topics"]]
+
+    def fill(self):
+        names = [topic_name(number) for number in range(TOPICS)]
+        self.topic_ids = [topic for first in range(0, TOPICS, 200) for topic in self.create_topics(names[first : first + 200])]
+        (self.samples["topic_id"],) = self.create_topics(["big"], PARTITIONS)
+        self.samples["records"] = batch(b"v")
+        self.succeed("Produce", 9, acks=1, topic_data=[{"name": "big", "partition_data": [{"records": batch(b"v" * 500_000)}]}])
+        offsets = [{"partition_index": index, "committed_metadata": "m" * 1000} for index in range(PARTITIONS)]
+        self.succeed("OffsetCommit", 9, group_id="offsets", topics=[{"name": "big", "partitions": offsets}])
+        joined = self.succeed(
+            "JoinGroup",
+            3,
+            group_id="classic",
+            session_timeout_ms=1_800_000,
+            rebalance_timeout_ms=1000,
+            protocol_type="other",
+            protocols=[{"name": "p", "metadata": b"m" * 200_000}],
+        )
+        self.succeed("SyncGroup", 3, group_id="classic", generation_id=joined["generation_id"], member_id=joined["member_id"])
+        self.samples["SyncGroup.member_id"] = joined["member_id"]
+        self.succeed(
+            "ConsumerGroupHeartbeat",
+            group_id="consumer",
+            member_id="member",
+            rebalance_timeout_ms=1000,
+            subscribed_topic_names=names,
+            topic_partitions=[],
+        )
+        producer = self.succeed("InitProducerId", transactional_id="open", transaction_timeout_ms=600_000)
+        producer = {name: producer[name] for name in ("producer_id", "producer_epoch")}
+        self.succeed(
+            "AddPartitionsToTxn", 3, transactional_id="open", **producer, topics=[{"name": "big", "partitions": list(range(PARTITIONS))}]
+        )
+        self.samples.update(
+            {
+                f"{api}.{name}": value
+                for api in ("AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit")
+                for name, value in producer.items()
+            }
+        )
+        return self
+
+    def send(self, frame):
+        """The size of the response."""
+        with socket.create_connection(("127.0.0.1", self.broker.port), 120) as connection, connection.makefile("rb") as responses:
+            connection.sendall(struct.pack(">i", len(frame)) + frame)
+            size = responses.read(4)
+            return struct.unpack(">i", size)[0] if size else CLOSED
+
+
+def versions(field):
+    """The newest with this field, and those in which its elements are named differently."""
+    keys = [inner for inner in field.struct.fields if inner.type in ("str", "uuid")] if field.struct else []
+    others = {version for key in keys if key.type == "uuid" for version in (key.first - 1, key.last)}
+    return sorted(version for version in {field.last, *others} if field.first <= version <= field.last)
+
+
+def requests(shapes, path):
+    """(description, frame, whether it must be answered, refused, or None for either)"""
+    field = path[-1]
+    if field.list:
+        limited = shapes.api.name == "ListGroups"
+        counts = [None] if FULL else [SPARE_WRITES]
+        if FULL and shapes.api.name in ("Produce", "DeleteRecords", "WriteTxnMarkers"):
+            counts.append(SPARE_WRITES + TOPICS + PARTITIONS)
+        elif FULL and len(path) == 1:
+            counts.append(SPARE_RESOURCES + TOPICS)
+        for count in counts:
+            answered = None if FULL or limited else True
+            yield f"{count or 'most'} repeated", shapes.with_list(path, shapes.repeated, count), answered
+            yield f"{count or 'most'} distinct", shapes.with_list(path, shapes.distinct, count), answered
+        yield "long names", shapes.with_list(path, shapes.distinct, 125 if FULL else 20, STRING_MAX), None
+        yield "too many", shapes.with_list(path, shapes.repeated, 120_000 if FULL else ENTRIES_MAX + 1000), False
+    elif field.type == "str":
+        yield "long", shapes.with_value(path, "x" * STRING_MAX), None
+        yield "long, with long arrays beside it", shapes.with_long_name(path), None
+        if shapes.codec.flexible:
+            yield "too long", shapes.with_value(path, "x" * (STRING_MAX + 1)), False
+        if field.name.endswith(("pattern", "regex")):
+            yield from ((name, shapes.with_value(path, pattern), True) for name, pattern in PATTERNS.items())
+    elif field.type in ("bytes", "records"):
+        yield "long", shapes.with_value(path, b"x" * (15 << 20 if FULL else 1 << 20)), None
+
+
+def every_request_is_answered_or_refused(site):
+    cluster = Cluster(site).fill()
+    # What removes things comes last, so that the others find them.
+    apis = sorted(APIS.values(), key=lambda api: ("Delete" in api.name or "Leave" in api.name, api.name == "DeleteTopics"))
+    with Costs(cluster.broker, lambda: cluster.connection.ask("ApiVersions", 0)) as costs:
+        for api in apis:
+            for path in paths(api.messages["Request"]):
+                for version in versions(path[-1]):
+                    for description, frame, answered in requests(Shapes(api, version, cluster), path):
+                        name = f"{api.name} v{version} {'.'.join(field.name for field in path)}, {description}"
+                        outcome = costs.run(name, lambda frame=frame: cluster.send(frame))
+                        check(
+                            answered in (None, outcome != CLOSED),
+                            f"{name}: {outcome}, but it should be {'answered' if answered else 'refused'}",
+                        )
+                        check(outcome == CLOSED or outcome < RESPONSE_MAX_BYTES, f"{name}: a response of {outcome} bytes")
+
+
+def limits_are_named_and_leave_room_for_the_cluster(site):
+    cluster = Cluster(site)
+    cluster.create_topics(["first", "second"], 3)
+    limit = SPARE_ENTRIES + 2 * (2 + 2 * 6)
+    asked = cluster.succeed("OffsetFetch", 7, group_id="g", topics=[{"name": "first", "partition_indexes": list(range(limit - 1))}])
+    equal(len(asked["topics"][0]["partitions"]), limit - 1, "partitions at the limit")
+    with contextlib.suppress(ConnectionError):
+        equal(Connection(cluster.broker.port).ask("OffsetFetch", 7, topics=[{"name": "first", "partition_indexes": [0] * limit}]), None)
+    eventually(lambda: f"has {limit + 1} array entries, and the limit is {limit}" in cluster.broker.log(), "the log names the limit")
+    equal(cluster.send(struct.pack(">hhih", APIS["Metadata"].key, 1, 1, -1) + bytes((16 << 20) + 1)), CLOSED, "a request above 16 MiB")
+
+    equal(
+        cluster.send(
+            Shapes(APIS["DeleteGroups"], 2, cluster).frame((), lambda _, values: values.update(groups_names=["x" * STRING_MAX] * 130))
+        ),
+        CLOSED,
+        "4 MiB of names",
+    )
+    equal(
+        cluster.send(
+            Shapes(APIS["DeleteRecords"], 2, cluster).frame(
+                (), lambda _, values: values["topics"][0].update(partitions=[{}] * (SPARE_WRITES + 7))
+            )
+        ),
+        CLOSED,
+        "more writes than partitions",
+    )
+
+    names = [topic_name(number) for number in range(250)]
+    planned = cluster.connection.ask(
+        "CreateTopics", topics=[{"name": name, "num_partitions": 1, "replication_factor": 1} for name in names], validate_only=True
+    )
+    equal(
+        [(topic["name"], topic["error_code"]) for topic in planned["topics"]],
+        [(name, 0 if i < REPLICAS_MAX - 6 else POLICY_VIOLATION) for i, name in enumerate(names)],
+        "slices keep the order and share the budget",
+    )
+
+    asked = cluster.succeed(
+        "OffsetFetch",
+        8,
+        groups=[{"group_id": "g"}] * 9 + [{"group_id": "g", "topics": [{"name": "first", "partition_indexes": [1, 0] * 9}]}],
+    )
+    equal(
+        [[line["partition_index"] for topic in group["topics"] for line in topic["partitions"]] for group in asked["groups"]],
+        [[], [], [1, 0, 1, 0]],
+    )
+
+    most = REPLICAS_MAX - 10
+    grown = cluster.connection.ask(
+        "CreatePartitions", topics=[{"name": name, "count": most} for name in ("first", "second")], validate_only=True, timeout_ms=60_000
+    )
+    equal(
+        [result["error_code"] for result in grown["results"]],
+        [0, POLICY_VIOLATION],
+        "topics that fit max.broker.partitions only one by one",
+    )
+
+
+def a_pattern_of_ids_is_bounded_in_size_and_work(site):
+    cluster = Cluster(site)
+    for number in range(70):
+        cluster.succeed("InitProducerId", transactional_id=f"{number}-".ljust(1024, "x"), transaction_timeout_ms=1000)
+    equal(len(cluster.succeed("ListTransactions", transactional_id_pattern="1.?-x+")["transaction_states"]), 11)
+    equal(cluster.succeed("ListTransactions", transactional_id_pattern="y{900}", producer_id_filters=[-5])["transaction_states"], [])
+    for pattern in ("y{900}", "(?:)" * 300, r"\p{Ogham}" * 9):
+        equal(
+            cluster.connection.ask("ListTransactions", transactional_id_pattern=pattern)["error_code"],
+            INVALID_REGULAR_EXPRESSION,
+            pattern[:20],
+        )
+
+
+def abandoned_fetches_do_not_pile_up(site):
+    cluster = Cluster(site)
+    cluster.create_topics(["idle"])
+    shapes = Shapes(APIS["Fetch"], 12, cluster)
+
+    def fetch(layout, values):
+        forgotten = [{"topic": "idle", "partitions": Encoded(45_000, bytes(4 * 45_000))}]
+        values.update(max_wait_ms=2**31 - 1, min_bytes=1, topics=[{"topic": "idle", "partitions": [{}]}], forgotten_topics_data=forgotten)
+
+    frame = shapes.frame((), fetch)
+    for _ in range(5):
+        with socket.create_connection(("127.0.0.1", cluster.broker.port)) as abandoned:
+            abandoned.sendall(struct.pack(">i", len(frame)) + frame)
+    eventually(lambda: 'synod_broker_requests_total{api="Fetch"} 5' in cluster.broker.page("/metrics"), "five fetches wait", 60)
+    check(cluster.send(frame) != CLOSED, "the next one does not wait for weeks")
+
+
+if __name__ == "__main__":
+    sys.exit(
+        main(
+            "kafka-requests",
+            [
+                every_request_is_answered_or_refused,
+                limits_are_named_and_leave_room_for_the_cluster,
+                a_pattern_of_ids_is_bounded_in_size_and_work,
+                abandoned_fetches_do_not_pile_up,
+            ],
+            ONLY,
+        )
+    )
