@@ -37,7 +37,7 @@ using Features = std::set<std::string, std::less<>>;  // features.h
 // What is wrong with a broker's disks (B23).
 struct DiskReport {
   using Replicas = std::map<TopicId, std::set<int32_t>>;
-  std::map<std::string, std::string> directories;  // by path, those that are "slow" or "offline"
+  std::map<std::string, std::string> directories;  // by path, those that are "slow", "full" or "offline"
   Replicas slow;
   Replicas offline;
   bool operator==(const DiskReport&) const = default;

@@ -16,9 +16,6 @@ namespace synod::broker::log {
 // Loop thread only.
 class DiskSpace {
  public:
-  // The reserve is a sixteenth of the disk, and at most this. The ballast is a sixteenth of the reserve.
-  static constexpr uint64_t kMaxReserveBytes = 64 << 20;
-
   // `file_system` must outlive this object.
   explicit DiskSpace(storage::FileSystem* file_system) : file_system_(file_system) {}
 
@@ -37,7 +34,7 @@ class DiskSpace {
   bool MakeRoom(uint64_t bytes);
 
   bool full() const { return full_; }
-  // As last measured; 0 if the file system reports no size.
+  // As last measured, less the appends since; 0 if the file system reports no size.
   uint64_t free_bytes() const { return free_bytes_; }
   uint64_t total_bytes() const { return total_bytes_; }
   uint64_t refused_appends() const { return refused_appends_; }

@@ -32,7 +32,7 @@ class Upkeep {
     Executor* loop = nullptr;
     LogDirectory* directory = nullptr;
     std::function<void(const Visit&)> for_each;  // calls it with every replica of the directory
-    std::function<void()> open_postponed;        // opens the replicas that met a shortage
+    std::function<void()> on_disk_checked;       // every second, after the free space was measured
     const cluster::ClusterImage* image = nullptr;
   };
   explicit Upkeep(Parts parts) : parts_(std::move(parts)) {}
