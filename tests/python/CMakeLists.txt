@@ -2,4 +2,6 @@
 set(package_options INPUTS README.md CMakeLists.txt proto scripts/cluster.sh scripts/python_package.sh scripts/packages.sh
   tests/interop/fetch_clients.py)
 set(faults_options PROGRAMS peer_routes)
+set(with_brokers names)
+set(names_options LABELS root INPUTS tests/security/pki.py)
 synod_script_folder(COST 30 INPUTS coordinator/client/python)

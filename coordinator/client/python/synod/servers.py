@@ -10,6 +10,7 @@ from pathlib import Path
 
 import grpc
 
+from .names import Host
 from .v1 import coordination_pb2 as pb
 
 _CHANNEL_OPTIONS = [
@@ -80,23 +81,26 @@ class Servers:
         if self.chroot.endswith("/") or "//" in self.chroot:
             raise ValueError(f"bad chroot {self.chroot!r}: expected a path like /a/b, without empty components or a trailing /")
         self.addresses = [host.strip() for host in hosts.split(",")]
-        for address in self.addresses:
-            host, _, port = address.rpartition(":")
-            if not host or not port.isdecimal() or not 1 <= int(port) <= 65535:
-                raise ValueError(f"bad server {address!r}: expected a list like host:port,host:port or host:port,host:port/chroot")
+        self._hosts = {address: Host(address) for address in self.addresses}
         self.credentials = [pb.Credential(scheme=scheme, credential=secret.encode() if isinstance(secret, str) else secret)
                             for scheme, secret in auth_data]
         self._tls = tls
         self._tls_credentials = None if tls is None else tls.load()
 
+    async def look_up(self, address: str) -> None:
+        """To be awaited just before `channel`. Raises ConnectionError."""
+        await self._hosts[address].look_up()
+
     def channel(self, address: str) -> grpc.aio.Channel:
+        target = self._hosts[address].next_target()
+        options = [*_CHANNEL_OPTIONS, ("grpc.default_authority", address)]  # the name that the certificate must have
         if self._tls is None:
-            return grpc.aio.insecure_channel(f"dns:///{address}", _CHANNEL_OPTIONS)
+            return grpc.aio.insecure_channel(target, options)
         try:
             self._tls_credentials = self._tls.load()
         except (OSError, ValueError):
             pass  # the files are being replaced; the old ones stay in use
-        return grpc.aio.secure_channel(f"dns:///{address}", self._tls_credentials, _CHANNEL_OPTIONS)
+        return grpc.aio.secure_channel(target, self._tls_credentials, options)
 
     def add_chroot(self, path: str) -> str:
         """A relative path is left for the server to refuse."""

@@ -148,6 +148,11 @@ class Session:
     async def _run(self) -> None:
         while self._end is None:
             address = await self._rotation.next()
+            try:
+                await self._servers.look_up(address)
+            except ConnectionError as error:
+                self._failures[address] = str(error)
+                continue
             channel = self._servers.channel(address)
             try:
                 call = channel.stream_stream("/synod.v1.Coordination/Session", pb.ClientMessage.SerializeToString,

@@ -1,7 +1,7 @@
 """A watch as an iterator over a Watch stream, which resumes at its cursor on any server."""
 import asyncio
+import weakref
 from collections import deque
-from collections.abc import Callable
 from typing import Any
 
 import grpc
@@ -24,19 +24,38 @@ class WatchChannels:
         self.servers = servers
         self.delivered_zxid = 0
         self.closed = False
-        self._channels: dict[str, grpc.aio.Channel] = {}
+        self._current: dict[str, grpc.aio.Channel] = {}
+        self._open: list[grpc.aio.Channel] = []  # also those that have failed a watch, until no other uses them
+        self._calls: weakref.WeakKeyDictionary[Any, grpc.aio.Channel] = weakref.WeakKeyDictionary()
 
-    def method(self, address: str) -> Callable[[pb.WatchRequest], Any]:
-        if address not in self._channels:
-            self._channels[address] = self.servers.channel(address)
-        method: Callable[[pb.WatchRequest], Any] = self._channels[address].unary_stream(
-            "/synod.v1.Coordination/Watch", pb.WatchRequest.SerializeToString, pb.WatchResponse.FromString)
-        return method
+    async def call(self, address: str, request: pb.WatchRequest) -> Any:
+        """Raises ConnectionError."""
+        while unused := [channel for channel in self._open if channel not in (*self._current.values(), *self._calls.values())]:
+            self._open.remove(unused[0])
+            await unused[0].close()
+        if address not in self._current:
+            await self.servers.look_up(address)
+        if self.closed:
+            raise ConnectionError("the client is closed")
+        if address not in self._current:
+            self._current[address] = self.servers.channel(address)
+            self._open.append(self._current[address])
+        channel = self._current[address]
+        call = channel.unary_stream("/synod.v1.Coordination/Watch", pb.WatchRequest.SerializeToString, pb.WatchResponse.FromString)(request)
+        self._calls[call] = channel
+        return call
+
+    def hang_up(self, call: Any, failed: bool) -> None:
+        """After a failure the next call makes a new connection, to the next address of the name."""
+        call.cancel()
+        channel = self._calls.pop(call)
+        if failed:
+            self._current = {address: other for address, other in self._current.items() if other is not channel}
 
     async def close(self) -> None:
         self.closed = True
-        for channel in self._channels.values():
-            await channel.close()
+        while self._open:
+            await self._open.pop().close()
 
 
 class AsyncWatch:
@@ -59,7 +78,7 @@ class AsyncWatch:
 
     def close(self) -> None:
         self._closed = True
-        self._hang_up()
+        self._hang_up(failed=False)
 
     def __aiter__(self) -> "AsyncWatch":
         return self
@@ -96,7 +115,12 @@ class AsyncWatch:
             if self._closed or self._channels.closed:
                 return
             self._request.after.zxid, self._request.after.ordinal = self._received
-            self._call = self._channels.method(address)(pb.WatchRequest.FromString(self._request.SerializeToString()))
+            try:
+                self._call = await self._channels.call(address, pb.WatchRequest.FromString(self._request.SerializeToString()))
+            except ConnectionError:
+                return
+            if self._closed:
+                return self._hang_up(failed=False)
         try:
             async with asyncio.timeout(_SILENCE_SECONDS):
                 with true_cancellation():
@@ -104,7 +128,7 @@ class AsyncWatch:
         except (TimeoutError, ConnectionError):
             return self._hang_up()
         except grpc.aio.AioRpcError as error:
-            self._hang_up()
+            self._hang_up(failed=error.code() not in _FINAL_ERRORS)
             if kind := _FINAL_ERRORS.get(error.code()):
                 path = self._channels.servers.strip_chroot(self._request.path)
                 raise kind(f"the watch of {path!r}: {kind.__doc__} ({error.details()})") from None
@@ -118,7 +142,7 @@ class AsyncWatch:
             self._events.extend(response.events)
             self._received = max(self._received, cursor)
 
-    def _hang_up(self) -> None:
+    def _hang_up(self, failed: bool = True) -> None:
         if self._call is not None:
-            self._call.cancel()
+            self._channels.hang_up(self._call, failed)
         self._call = None
