@@ -11,6 +11,7 @@
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/password_prompt.h"
+#include "coordinator/client/host_names.h"
 #include "coordinator/client/server_list.h"
 
 namespace synod::cli {
@@ -135,7 +136,8 @@ client::BlockingClient* Environment::Session() {
 
 std::vector<std::string> Environment::Addresses() {
   auto list = client::ServerList::Parse(settings.servers);
-  if (list.ok()) return list->addresses;
+  // In a list each name is taken for one server, which may have several addresses.
+  if (list.ok()) return list->addresses.size() == 1 ? client::ServersBehind(list->addresses[0]) : list->addresses;
   UsageError(std::string(list.status().message()));
   return {};
 }

@@ -78,7 +78,7 @@ class Environment {
   absl::Status AddCredential(const std::string& text);
   // The chroot of the server list, "" without one.
   std::string Chroot() const;
-  // The addresses of the list, without chroot. Empty after a message.
+  // The addresses of the list, without chroot; of a single name, one for each server behind it. Empty after a message.
   std::vector<std::string> Addresses();
   // Ends the session, if there is one, so that its ephemerals go at once.
   void CloseSession();

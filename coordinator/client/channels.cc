@@ -18,7 +18,6 @@ grpc::ChannelArguments ChannelArguments(absl::Duration connect_timeout) {
   args.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(absl::ToInt64Milliseconds(connect_timeout)));
   args.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   args.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  args.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
   // Bandwidth probes cost a ping per burst; a fixed window of this size does.
   args.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
   args.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 4 * 1024 * 1024);
@@ -29,25 +28,26 @@ grpc::ChannelArguments ChannelArguments(absl::Duration connect_timeout) {
 
 }  // namespace
 
-std::shared_ptr<Channels::Channel> Channels::Open(const std::string& address, absl::Duration connect_timeout) {
+std::shared_ptr<Channels::Channel> Channels::Open(const ServerAddress& address, absl::Duration connect_timeout) {
   std::shared_ptr<Channel> channel(new Channel, [this](Channel* closed) {
     if (closed->relay != nullptr) Retire(std::move(closed->relay));
     delete closed;
   });
   grpc::ChannelArguments args = ChannelArguments(connect_timeout);
+  const std::string target = address.GrpcTarget();
+  args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address.HostAndPort());
   if (tls_ == nullptr) {
-    channel->handle = grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), args);
+    channel->handle = grpc::CreateCustomChannel(target, grpc::InsecureChannelCredentials(), args);
     return channel;
   }
-  auto relay = TlsRelay::Start({address, tls_, connect_timeout});
+  auto relay = TlsRelay::Start({address.ToString(), tls_, connect_timeout});
   if (!relay.ok()) {
     channel->failure = std::string(relay.status().message());
-    channel->handle = grpc::CreateCustomChannel(address, nullptr, args);  // gRPC's channel that fails every call
+    channel->handle = grpc::CreateCustomChannel(target, nullptr, args);  // gRPC's channel that fails every call
     return channel;
   }
   channel->relay = *std::move(relay);
-  args.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
-  channel->handle = grpc::CreateCustomInsecureChannelFromFd(address, channel->relay->TakeSocket(), args);
+  channel->handle = grpc::CreateCustomInsecureChannelFromFd(target, channel->relay->TakeSocket(), args);
   return channel;
 }
 

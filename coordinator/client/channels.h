@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "coordinator/client/host_names.h"
 #include "coordinator/client/tls_options.h"
 #include "coordinator/client/tls_relay.h"
 
@@ -28,10 +29,11 @@ class Channels {
   explicit Channels(TlsContext tls) : tls_(std::move(tls)) {}
 
   bool use_tls() const { return tls_ != nullptr; }
-  std::shared_ptr<Channel> Open(const std::string& address, absl::Duration connect_timeout);
+  // Connects to the first of `address.ips` that accepts.
+  std::shared_ptr<Channel> Open(const ServerAddress& address, absl::Duration connect_timeout);
 
  private:
-  // A relay that is looking up a name cannot be interrupted, and the loop must not wait for it.
+  // The loop must not wait for a relay's thread.
   void Retire(std::unique_ptr<TlsRelay> relay);
 
   const TlsContext tls_;

@@ -1,10 +1,12 @@
 #include "coordinator/client/client.h"
 
+#include <algorithm>
 #include <atomic>
 #include <limits>
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/utf8.h"
@@ -29,7 +31,35 @@ ReplyHandler Handler(Callback<T> done, Result<T> (*convert)(const Error&, v1::Re
 }  // namespace
 
 // All but the atomics belongs to the loop's thread.
-struct Client::Impl : StreamHandler {
+struct Client::Impl {
+  // One attempt of the session.
+  struct Link : StreamHandler {
+    Link(Session* session, uint64_t attempt) : session(session), attempt(attempt) {}
+
+    void OnStarted() override {
+      writable = true;
+      session->OnStarted(attempt, MonotonicNow());
+    }
+    void OnMessage(std::string_view bytes) override {
+      v1::ServerMessage message;
+      if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+        session->OnEnded(attempt, absl::InternalError("the server sent a malformed message"), MonotonicNow());
+        return;  // the next step connects again, which ends this stream
+      }
+      session->OnMessage(attempt, message, MonotonicNow());
+    }
+    void OnWritten() override { writable = true; }
+    void OnEnded(const absl::Status& status) override {
+      writable = false;
+      session->OnEnded(attempt, status, MonotonicNow());
+    }
+
+    Session* const session;
+    const uint64_t attempt;
+    bool writable = false;
+    std::unique_ptr<ByteStream> stream;
+  };
+
   Impl(ClientOptions options, ServerList list, uint64_t seed)
       : request_timeout(options.request_timeout), times(Times(options)), servers(std::move(list)) {
     if (options.session) {
@@ -40,13 +70,14 @@ struct Client::Impl : StreamHandler {
     if (!options.session) calls.emplace(&*loop, servers, std::move(options.credentials), times, seed);
     loop->Post([] {});  // connect now, not with the first operation
   }
-  ~Impl() override {
+  ~Impl() {
     loop->Post([this] {
       if (session) {
         session->Abandon();
         Deliver();
       }
-      stream.reset();
+      link.reset();
+      given_up.clear();
       calls.reset();
       ended = true;
     });
@@ -93,16 +124,16 @@ struct Client::Impl : StreamHandler {
     const absl::Duration now = MonotonicNow();
     if (!session) return calls->Retry(now);
     session->OnTick(now);
-    if (auto attempt_gone = session->TakeDisconnect()) stream.reset();
+    if (session->TakeDisconnect() && link != nullptr) given_up.push_back(std::move(link));
+    std::erase_if(given_up, [this](const auto& old) { return !session->KeepsOpen(old->attempt); });
     if (auto connect = session->TakeConnect()) {
-      attempt = connect->attempt;
-      writable = false;
-      stream = loop->Open(servers.addresses[connect->server], times.connect_timeout, this);
+      link = std::make_unique<Link>(&*session, connect->attempt);
+      link->stream = loop->Open(servers.addresses[connect->server], times.connect_timeout, link.get());
     }
-    if (stream && writable) {
+    if (link != nullptr && link->writable) {
       if (auto message = session->TakeMessage(now)) {
-        writable = false;
-        stream->Write(*std::move(message));
+        link->writable = false;
+        link->stream->Write(*std::move(message));
       }
     }
     Publish();
@@ -124,33 +155,13 @@ struct Client::Impl : StreamHandler {
     for (auto& task : session->TakeDeliveries()) task();
   }
 
-  void OnStarted() override {
-    writable = true;
-    session->OnStarted(attempt, MonotonicNow());
-  }
-  void OnMessage(std::string_view bytes) override {
-    v1::ServerMessage message;
-    if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      session->OnEnded(attempt, absl::InternalError("the server sent a malformed message"), MonotonicNow());
-      return;  // the next step connects again, which ends this stream
-    }
-    session->OnMessage(attempt, message, MonotonicNow());
-  }
-  void OnWritten() override { writable = true; }
-  void OnEnded(const absl::Status& status) override {
-    stream.reset();
-    writable = false;
-    session->OnEnded(attempt, status, MonotonicNow());
-  }
-
   const absl::Duration request_timeout;
   const SessionTimes times;
   const ServerList servers;
   std::optional<Session> session;
   std::optional<UnaryCalls> calls;
-  std::unique_ptr<ByteStream> stream;
-  uint64_t attempt = 0;
-  bool writable = false;
+  std::unique_ptr<Link> link;
+  std::vector<std::unique_ptr<Link>> given_up;  // S8
   bool ended = false;
   std::atomic<int64_t> held_until_ns = std::numeric_limits<int64_t>::min();
   std::atomic<int64_t> session_id = 0;
@@ -291,6 +302,12 @@ void Client::CheckWatch(std::string path, WatchKind kind, Callback<int64_t> done
 }
 void Client::Close(Callback<int64_t> done) {
   impl_->Submit(CloseRequest(), nullptr, Handler(std::move(done), &ZxidFrom));
+}
+
+void Client::SetDisconnectGrace(absl::Duration grace) {
+  impl_->loop->Post([impl = impl_.get(), grace = std::clamp(grace, absl::ZeroDuration(), impl_->times.timeout)] {
+    if (impl->session) impl->session->SetDisconnectGrace(grace, MonotonicNow());
+  });
 }
 
 bool Client::HoldsSession() const {

@@ -63,7 +63,8 @@ struct ClientOptions {
   std::string servers;  // "host:port,host:port" with an optional "/chroot"; clientPort or grpcPort
   bool session = true;
   absl::Duration session_timeout = absl::Seconds(10);  // wanted; the server clamps it. Pings go at a sixth of it
-  // S8: end the session this long after the server saw the connection close, unless attached again. Zero: off.
+  // S8: end the session this long after the server saw the connection close, unless attached again. Zero: off. The
+  // client itself closes a connection only when another one carries the session.
   absl::Duration disconnect_grace;
   // How long an operation may wait for its answer; then it fails with kTimeout. Infinite: as long as the session may
   // live (without a session: session_timeout).
@@ -158,6 +159,9 @@ class Client {
 
   // Ends the session, with its ephemerals, after everything called before. Later calls fail with kClosed.
   void Close(Callback<int64_t> done);
+
+  // Replaces ClientOptions::disconnect_grace; at most the session timeout. The session reconnects to tell the ensemble.
+  void SetDisconnectGrace(absl::Duration grace);
 
   // Whether the session may be believed in right now (see above). Any thread; reads the clock, takes no lock.
   bool HoldsSession() const;

@@ -15,6 +15,7 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/client/host_names.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::client {
@@ -63,11 +64,7 @@ Descriptor::~Descriptor() {
   if (fd_ >= 0) close(fd_);
 }
 
-std::string HostOf(std::string_view address) {
-  std::string_view host = address.substr(0, address.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  return std::string(host);
-}
+std::string HostOf(std::string_view address) { return ServerAddress::Parse(address).host; }
 
 bool AwaitSocket(int fd, short events, const WaitLimit& limit) {
   for (;;) {
@@ -106,8 +103,9 @@ absl::StatusOr<Descriptor> ConnectSocket(const std::string& address, const WaitL
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  const std::string host = HostOf(address);
-  if (const int error = getaddrinfo(host.c_str(), address.substr(address.rfind(':') + 1).c_str(), &hints, &found))
+  const ServerAddress server = ServerAddress::Parse(address);
+  const std::string& host = server.ips.empty() ? server.host : server.ips.front();
+  if (const int error = getaddrinfo(host.c_str(), server.port.c_str(), &hints, &found))
     return absl::UnavailableError(absl::StrCat("cannot resolve ", host, ": ", gai_strerror(error)));
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> peers(found, &freeaddrinfo);
   for (const addrinfo* peer = found;; peer = peer->ai_next) {

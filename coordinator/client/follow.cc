@@ -56,7 +56,10 @@ struct Follow::Impl : StreamHandler {
     follower.OnDelivered(MonotonicNow());
   }
 
-  void OnStarted() override { follower.OnStarted(attempt, MonotonicNow()); }
+  void OnStarted() override {
+    follower.SetServersPerName(loop->MostAddressesOfAName());
+    follower.OnStarted(attempt, MonotonicNow());
+  }
   void OnMessage(std::string_view bytes) override {
     v1::WatchResponse response;
     if (!response.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {

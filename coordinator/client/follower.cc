@@ -92,7 +92,7 @@ void Follower::Break(const absl::Status& why, bool cancel, bool wait, absl::Dura
   phase_ = Phase::kWaiting;
   retry_at_ = now;
   const bool round = rotation_.RoundComplete();
-  if (round && refused_.has_value()) {
+  if (round && refused_.has_value() && ++rounds_refused_ >= servers_per_name_) {
     return Finish([this, oldest = *refused_] {
       if (callbacks_.on_lost != nullptr) callbacks_.on_lost(oldest);
     });
@@ -161,6 +161,7 @@ void Follower::OnResponse(uint64_t attempt, v1::WatchResponse& response, absl::D
     cursor_ = cursor_.has_value() ? std::max(*cursor_, stands) : stands;
   }
   refused_.reset();
+  rounds_refused_ = 0;
   if (!std::exchange(first_response_, false) || !events.empty()) {
     // Of use, not merely there: a server that greets and hangs up must not be tried without a pause.
     rotation_.Succeeded();

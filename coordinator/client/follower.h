@@ -41,6 +41,8 @@ class Follower {
   Follower(ServerList servers, FollowOptions options, FollowCallbacks callbacks, uint64_t seed);
 
   // ---- inputs ----
+  // An entry of the list leads to as many as `servers` servers, one at each attempt.
+  void SetServersPerName(size_t servers) { servers_per_name_ = servers; }
   // The transport of `attempt` stands.
   void OnStarted(uint64_t attempt, absl::Duration now);
   void OnResponse(uint64_t attempt, v1::WatchResponse& response, absl::Duration now);
@@ -80,6 +82,9 @@ class Follower {
   std::optional<Cursor> cursor_;
   std::optional<FollowState> state_;
   std::optional<Cursor> refused_;  // since a server served: the oldest on offer where the cursor was too old
+
+  size_t rounds_refused_ = 0;  // rounds of the list that ended since refused_ was set
+  size_t servers_per_name_ = 1;
 
   Phase phase_ = Phase::kWaiting;
   uint64_t attempt_ = 0;

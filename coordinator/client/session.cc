@@ -18,6 +18,8 @@ constexpr size_t kBatchBytes = 256 * 1024;
 constexpr size_t kMaxMessageRequests = 1'000;
 // A larger request would be refused by the server's transport, and end the stream each time it is sent.
 constexpr size_t kMaxRequestBytes = 3'500'000;
+// Streams that a session has given up and keeps open (S8).
+constexpr size_t kMaxKeptOpen = 8;
 constexpr char kClosed[] = "the client was closed";
 
 absl::Duration Fraction(absl::Duration d, int numerator, int denominator) { return d * numerator / denominator; }
@@ -115,7 +117,7 @@ void Session::OnTick(absl::Duration now) {
   CheckLost(now);
   CheckRequestDeadlines(now);
   CheckStall(now);
-  // The connection stays, for closing it would begin the grace; the next pong brings the session back.
+  // The connection stays; the next pong brings the session back.
   if (state_ == SessionState::kConnected && now >= SilentAt()) {
     SetState(SessionState::kLost);
     lost_by_silence_ = true;
@@ -204,6 +206,12 @@ void Session::Break(const absl::Status& why, bool cancel, bool wait, absl::Durat
   const absl::string_view text = why.message();
   last_errors_[server_] = text.empty() ? absl::StatusCodeToString(why.code()) : std::string(text);
   if (cancel) disconnect_ = attempt_;
+  // S8: the server would take a close for a crash. That includes one that has yet to confirm the attach.
+  if (cancel && connect_sent_ && session_id_ != 0 && grace_ > absl::ZeroDuration()) {
+    // The oldest is the last one that is known to have carried the session.
+    if (kept_open_.size() == kMaxKeptOpen) kept_open_.erase(kept_open_.begin() + 1);
+    kept_open_.push_back(attempt_);
+  }
   connect_.reset();
   if (phase_ == Phase::kOpen) {
     // S8: who was stopped cannot know how long ago; perhaps since the first ping that was due and is not answered.
@@ -225,7 +233,16 @@ void Session::Break(const absl::Status& why, bool cancel, bool wait, absl::Durat
   }
 }
 
+void Session::SetDisconnectGrace(absl::Duration grace, absl::Duration now) {
+  if (std::exchange(times_.disconnect_grace, grace) == grace) return;
+  // The new one may be in force before this client hears so.
+  grace_ = std::min(grace_, grace);
+  if (phase_ == Phase::kOpen || phase_ == Phase::kAttaching)
+    Break(absl::UnavailableError("reconnecting with another disconnect grace"), true, false, now);
+}
+
 void Session::OnEnded(uint64_t attempt, const absl::Status& status, absl::Duration now) {
+  std::erase(kept_open_, attempt);
   if (attempt != attempt_ || phase_ == Phase::kWaiting || phase_ == Phase::kFinished) return;
   const std::string text(status.message());
   if (status.code() == absl::StatusCode::kUnauthenticated) {
@@ -382,6 +399,7 @@ std::optional<std::string> Session::TakeMessage(absl::Duration now) {
 void Session::Finish(SessionState state, const Error& unsent, const Error& sent) {
   phase_ = Phase::kFinished;
   connect_.reset();
+  kept_open_.clear();
   end_ = unsent;
   if (state == SessionState::kExpired) end_.message = "the session expired; create a new client";
   SetState(state);
@@ -416,6 +434,9 @@ void Session::SetState(SessionState state) {
 }
 
 std::optional<uint64_t> Session::TakeDisconnect() { return std::exchange(disconnect_, std::nullopt); }
+bool Session::KeepsOpen(uint64_t attempt) const {
+  return std::find(kept_open_.begin(), kept_open_.end(), attempt) != kept_open_.end();
+}
 std::optional<Session::Connect> Session::TakeConnect() { return std::exchange(connect_, std::nullopt); }
 std::vector<Session::Task> Session::TakeDeliveries() { return std::exchange(deliveries_, {}); }
 

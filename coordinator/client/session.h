@@ -61,6 +61,7 @@ struct SessionTimes {
 //    applied, and then its reply alone would not bring it to the new connection.
 //  - lost is raised at two thirds of the timeout after the last answered ping was *sent* (S7). Attaching to a session
 //    again is not an answered ping; creating one is.
+//  - with a grace, no stream that may carry the session is closed before a later one has answered a ping (S8).
 class Session {
  public:
   using Task = absl::AnyInvocable<void()>;
@@ -82,10 +83,14 @@ class Session {
   // Fails what is unanswered and lets go of the connection without ending the session: it lives until its timeout or
   // grace.
   void Abandon();
+  // Asks the ensemble for another grace, which takes a new connection.
+  void SetDisconnectGrace(absl::Duration grace, absl::Duration now);
 
   // ---- outputs ----
-  // The attempt whose stream is to be cancelled.
+  // The attempt whose stream is given up. It is to be cancelled as soon as KeepsOpen is false for it.
   std::optional<uint64_t> TakeDisconnect();
+  // S8: whether a stream that was given up must stay open, because closing it would start the grace.
+  bool KeepsOpen(uint64_t attempt) const;
   std::optional<Connect> TakeConnect();
   // The next encoded ClientMessage to write on the present stream, as many requests as fit; nullopt: nothing to say.
   std::optional<std::string> TakeMessage(absl::Duration now);
@@ -156,7 +161,7 @@ class Session {
 
   const std::vector<std::string> addresses_;
   const Chroot chroot_;
-  const SessionTimes times_;
+  SessionTimes times_;
   SessionCallback on_state_;
   Random random_;
   ServerRotation rotation_;
@@ -184,6 +189,7 @@ class Session {
   bool connect_sent_ = false;
   std::optional<Connect> connect_;
   std::optional<uint64_t> disconnect_;
+  std::vector<uint64_t> kept_open_;                     // attempts, oldest first
   std::map<size_t, std::string> last_errors_;           // by server, since it last was of use
   absl::Duration broke_at_ = absl::InfiniteDuration();  // S8; infinite while attached
   bool lost_by_silence_ = false;                        // S8: of this connection, which is still to be left at LostAt

@@ -129,6 +129,7 @@ void Session::OnPong(const v1::Pong& pong, absl::Duration now) {
     answered_ping_sent_at_ = std::max(answered_ping_sent_at_, pings_.front().sent_at);
     pings_.pop_front();
     stalls_in_row_ = 0;
+    kept_open_.clear();  // S8: the leader knows that this stream carries the session
   }
   if (now < LostAt()) SetState(SessionState::kConnected);
 }

@@ -17,7 +17,9 @@
 #include <vector>
 
 #include "coordinator/base/check.h"
+#include "coordinator/base/task_scope.h"
 #include "coordinator/client/channels.h"
+#include "coordinator/client/host_names.h"
 #include "coordinator/client/tls_probe.h"
 
 namespace synod::client {
@@ -114,12 +116,14 @@ struct StreamLoop::Impl : Tag {
   void Run() {
     thread_id.store(std::this_thread::get_id());
     while (!stopping || live > 0) {
+      lookups->AnswerOverdue(stopping ? absl::InfiniteDuration() : MonotonicNow());
+      if (stopping && live == 0) break;
       // Not before the first task: until then the owner may still be under construction.
       const absl::Duration wake = stopping || !begun ? absl::InfiniteDuration() : step();
       void* tag = nullptr;
       bool ok = false;
       // One wait, then whatever else is there: `step` runs once for all of it, which is what makes batches.
-      auto next = queue.AsyncNext(&tag, &ok, GprTime(wake));
+      auto next = queue.AsyncNext(&tag, &ok, GprTime(std::min(wake, lookups->NextDeadline())));
       for (int n = 0; next == grpc::CompletionQueue::GOT_EVENT; ++n) {
         static_cast<Tag*>(tag)->Done(ok);
         if (n >= 256) break;
@@ -127,6 +131,21 @@ struct StreamLoop::Impl : Tag {
       }
     }
   }
+
+  // The loop does not end before `done` has run.
+  void Resolve(const std::string& address, absl::Duration timeout, HostLookups::Done done) {
+    ++live;
+    auto answer = [this, was_stopping = stopping, done = std::move(done)](absl::StatusOr<ServerAddress> found) mutable {
+      --live;
+      if (stopping && !was_stopping) found = absl::UnavailableError("the client was closed");
+      done(std::move(found));
+    };
+    lookups->Resolve(address, timeout, MonotonicNow(), std::move(answer));
+  }
+
+  std::unique_ptr<ByteStream> OpenStream(const std::string& address, const std::string& method,
+                                         std::optional<std::string> only_request, absl::Duration connect_timeout,
+                                         StreamHandler* handler);
 
   struct Stream;
   struct UnaryCall;
@@ -136,7 +155,7 @@ struct StreamLoop::Impl : Tag {
   Channels channels;
   std::map<std::string, std::shared_ptr<Channels::Channel>> kept;  // for unary calls
   std::set<grpc::ClientContext*> contexts;                         // of what is under way, for the end
-  int live = 0;                                                    // streams and calls with tags in the queue
+  int live = 0;  // look-ups, and streams and calls with tags in the queue
   bool begun = false;
   bool stopping = false;
   std::thread thread;
@@ -148,17 +167,19 @@ struct StreamLoop::Impl : Tag {
   grpc::Alarm alarm;
 
   std::optional<TlsProbes> probes{[this](TlsProbes::Task task) { Post(std::move(task)); }};
+  std::optional<HostLookups> lookups{std::in_place, [this](HostLookups::Task task) { Post(std::move(task)); },
+                                     DrawSeed()};
 };
 
 // A stream outlives its ByteStream until its last tag has come back, then deletes itself.
 struct StreamLoop::Impl::Stream {
   // `only_request`: nothing is written after it.
-  Stream(Impl* loop, const std::string& address, const std::string& method, std::optional<std::string> only_request,
+  Stream(Impl* loop, const ServerAddress& server, const std::string& method, std::optional<std::string> only_request,
          absl::Duration connect_timeout, StreamHandler* handler)
       : loop(loop),
         handler(handler),
-        address(address),
-        channel(loop->channels.Open(address, connect_timeout)),
+        address(server.ips.size() == 1 ? server.ToString() : server.HostAndPort()),
+        channel(loop->channels.Open(server, connect_timeout)),
         stub(channel->handle),
         only_request(std::move(only_request)) {
     ++loop->live;
@@ -225,7 +246,7 @@ struct StreamLoop::Impl::Stream {
       return failure.empty() ? plain : absl::UnavailableError(failure);
     }
     const std::string why(plain.message());
-    if (started || !absl::IsUnavailable(plain) || why.ends_with("refused") || why.starts_with("DNS")) return plain;
+    if (started || !absl::IsUnavailable(plain) || why.ends_with("refused")) return plain;
     loop->probes->Check(address, nullptr);
     return absl::UnavailableError(loop->probes->Explain(address, why));
   }
@@ -271,8 +292,9 @@ struct StreamLoop::Impl::Stream {
       stream = nullptr;
       owner->OnEnded(status);
     }
-    Stream* stream = nullptr;
+    Stream* stream = nullptr;  // null during the look-up
     StreamHandler* owner = nullptr;
+    TaskScope scope;
   };
 };
 
@@ -324,17 +346,22 @@ struct StreamLoop::Impl::UnaryCall {
     outcome.sent = channel->relay != nullptr && !channel->relay->StopUnlessEstablished();
     if (const std::string failure = TlsFailure(*channel); !failure.empty() && outcome.details.empty())
       outcome.status = absl::UnavailableError(failure);
-    // Without details it is the transport's error, after which this connection may take no more calls.
-    const auto kept = loop->kept.find(address);
-    if (absl::IsUnavailable(outcome.status) && outcome.details.empty() && kept != loop->kept.end() &&
-        kept->second == channel)
-      loop->kept.erase(kept);
+  }
+  // After a failure, a name is looked up again and leads to its next address. An error without details is the
+  // transport's, after which a TLS connection may take no more calls.
+  bool NeedsNewChannel() const {
+    const absl::Status& why = outcome.status;
+    if (!absl::IsUnavailable(why) && !absl::IsDeadlineExceeded(why) && !absl::IsResourceExhausted(why)) return false;
+    return ServerAddress::Parse(address).ips.empty() ||
+           (loop->channels.use_tls() && absl::IsUnavailable(why) && outcome.details.empty());
   }
   void Fail(const std::string& why) {
     outcome.status = absl::UnavailableError(why);
     Deliver();
   }
   void Deliver() {
+    const auto kept = loop->kept.find(address);
+    if (NeedsNewChannel() && kept != loop->kept.end() && kept->second == channel) loop->kept.erase(kept);
     done(std::move(outcome));
     delete this;
   }
@@ -372,6 +399,7 @@ StreamLoop::~StreamLoop() {
   });
   impl_->thread.join();
   impl_->probes.reset();
+  impl_->lookups.reset();
   impl_->queue.Shutdown();
   void* tag = nullptr;
   bool ok = false;
@@ -381,39 +409,56 @@ StreamLoop::~StreamLoop() {
 
 void StreamLoop::Post(absl::AnyInvocable<void()> task) { impl_->Post(std::move(task)); }
 
+size_t StreamLoop::MostAddressesOfAName() const { return impl_->lookups->most_addresses(); }
+
 bool StreamLoop::OnLoopThread() const { return std::this_thread::get_id() == impl_->thread_id.load(); }
+
+std::unique_ptr<ByteStream> StreamLoop::Impl::OpenStream(const std::string& address, const std::string& method,
+                                                         std::optional<std::string> only_request,
+                                                         absl::Duration connect_timeout, StreamHandler* handler) {
+  auto handle = std::make_unique<Stream::Handle>();
+  handle->owner = handler;
+  auto open = [this, handle = handle.get(), method, only_request = std::move(only_request),
+               connect_timeout](const absl::StatusOr<ServerAddress>& server) mutable {
+    if (!server.ok()) return handle->OnEnded(server.status());
+    handle->stream =
+        new Stream(this, *server, method, std::move(only_request), connect_timeout, handle);  // deletes itself
+  };
+  Resolve(address, connect_timeout, handle->scope.Bind(std::move(open)));
+  return handle;
+}
 
 std::unique_ptr<ByteStream> StreamLoop::Open(const std::string& address, absl::Duration connect_timeout,
                                              StreamHandler* handler) {
-  auto handle = std::make_unique<Impl::Stream::Handle>();
-  handle->owner = handler;
-  handle->stream = new Impl::Stream(impl_.get(), address, kSessionMethod, std::nullopt, connect_timeout,
-                                    handle.get());  // deletes itself
-  return handle;
+  return impl_->OpenStream(address, kSessionMethod, std::nullopt, connect_timeout, handler);
 }
 
 std::unique_ptr<ByteStream> StreamLoop::OpenAnswers(const std::string& address, const std::string& method,
                                                     std::string request, absl::Duration connect_timeout,
                                                     StreamHandler* handler) {
-  auto handle = std::make_unique<Impl::Stream::Handle>();
-  handle->owner = handler;
-  handle->stream = new Impl::Stream(impl_.get(), address, method, std::move(request), connect_timeout,
-                                    handle.get());  // deletes itself
-  return handle;
+  return impl_->OpenStream(address, method, std::move(request), connect_timeout, handler);
 }
 
 void StreamLoop::Call(const std::string& address, const std::string& method, const std::string& request,
                       absl::Duration connect_timeout, absl::Duration timeout,
                       absl::AnyInvocable<void(CallOutcome)> done) {
-  std::shared_ptr<Channels::Channel>& kept = impl_->kept[address];
-  if (kept == nullptr || (kept->relay != nullptr && kept->relay->finished()))
-    kept = impl_->channels.Open(address, connect_timeout);
-  auto* call = new Impl::UnaryCall(impl_.get(), address, std::move(done));  // deletes itself
-  call->method = method;
-  call->request = ToBuffer(request);
-  call->connect_until = MonotonicNow() + connect_timeout;
-  call->timeout = timeout;
-  call->Begin();
+  auto begin = [loop = impl_.get(), address, method, request = ToBuffer(request), connect_timeout, timeout,
+                done = std::move(done)](const absl::StatusOr<ServerAddress>& server) mutable {
+    if (!server.ok()) return done({server.status(), /*sent=*/false, "", ""});
+    std::shared_ptr<Channels::Channel>& kept = loop->kept[address];
+    if (kept == nullptr) kept = loop->channels.Open(*server, connect_timeout);
+    auto* call = new Impl::UnaryCall(loop, address, std::move(done));  // deletes itself
+    call->method = method;
+    call->request = request;
+    call->connect_until = MonotonicNow() + connect_timeout;
+    call->timeout = timeout;
+    call->Begin();
+  };
+  if (const auto kept = impl_->kept.find(address); kept != impl_->kept.end()) {
+    if (kept->second->relay == nullptr || !kept->second->relay->finished()) return begin(ServerAddress());
+    impl_->kept.erase(kept);
+  }
+  impl_->Resolve(address, connect_timeout, std::move(begin));
 }
 
 }  // namespace synod::client

@@ -1,6 +1,7 @@
 // The gRPC of the library, as bytes: session streams, streams of answers and unary calls on one thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -83,6 +84,10 @@ class StreamLoop {
   // loop's thread. Loop's thread only.
   void Call(const std::string& address, const std::string& method, const std::string& request,
             absl::Duration connect_timeout, absl::Duration timeout, absl::AnyInvocable<void(CallOutcome)> done);
+
+  // A host name in an address is looked up for each new connection, which begins with the name's next IP address
+  // (host_names.h). This many connections lead to all addresses of any name that was used. Loop's thread only.
+  size_t MostAddressesOfAName() const;
 
   // Of grpc.h; public for the implementation file alone.
   struct Impl;

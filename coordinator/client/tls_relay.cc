@@ -13,9 +13,11 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/client/host_names.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/tls/context.h"
 #include "coordinator/tls/verification.h"
@@ -93,6 +95,46 @@ class ClientHandshake {
   SSL* const ssl_;
   const WaitLimit limit_;
 };
+
+struct VerifiedConnection {
+  Descriptor socket;
+  std::shared_ptr<const tls::Material> material;
+  std::unique_ptr<SSL, void (*)(SSL*)> ssl;
+};
+
+// `limit` is for TCP.
+absl::StatusOr<VerifiedConnection> ConnectAndVerify(const TlsRelay::Options& options, const WaitLimit& limit) {
+  SYNOD_ASSIGN_OR_RETURN(Descriptor socket, ConnectSocket(options.address, limit));
+  const absl::Status reloaded = RefreshTls(options.tls.get());
+  std::shared_ptr<const tls::Material> material = options.tls->material();
+  std::unique_ptr<SSL, void (*)(SSL*)> ssl(SSL_new(material->ssl_context(tls::Role::kClient)), &SSL_free);
+  if (ssl == nullptr || SSL_set_fd(ssl.get(), socket.get()) != 1) return absl::UnavailableError("out of memory");
+  SSL_set_read_ahead(ssl.get(), 1);
+  const absl::Status handshake =
+      ClientHandshake(options, ssl.get(), {MonotonicNow() + 2 * options.connect_timeout, limit.cancel}).Run();
+  if (!handshake.ok() && !reloaded.ok()) {
+    return absl::UnavailableError(
+        absl::StrCat(handshake.message(), "; the changed TLS files are not in use: ", reloaded.message()));
+  }
+  SYNOD_RETURN_IF_ERROR(handshake);
+  return VerifiedConnection{std::move(socket), std::move(material), std::move(ssl)};
+}
+
+// Tries each IP address in turn. The error is a mismatch if there was one, because that tells the user what to change.
+absl::StatusOr<VerifiedConnection> ConnectToAny(TlsRelay::Options options, int cancel) {
+  const ServerAddress server = ServerAddress::Parse(options.address);
+  if (server.ips.size() <= 1) return ConnectAndVerify(options, {MonotonicNow() + options.connect_timeout, cancel});
+  absl::Status failure;
+  for (const std::string& ip : server.ips) {
+    options.address = ServerAddress{server.host, {ip}, server.port}.ToString();
+    // An address that does not answer leaves time for the next one.
+    absl::StatusOr<VerifiedConnection> connection =
+        ConnectAndVerify(options, {MonotonicNow() + options.connect_timeout / 2, cancel});
+    if (connection.ok()) return connection;
+    if (!absl::StartsWith(failure.message(), Sv(kTlsMismatch))) failure = connection.status();
+  }
+  return failure;
+}
 
 // Copies in both directions until one side ends. What the server has sent is delivered first.
 class Pump {
@@ -245,31 +287,19 @@ std::string TlsRelay::failure() const {
 }
 
 absl::Status TlsRelay::Run() {
-  SYNOD_ASSIGN_OR_RETURN(const Descriptor socket,
-                         ConnectSocket(options_.address, {MonotonicNow() + options_.connect_timeout, own_end_.get()}));
-  const absl::Status reloaded = RefreshTls(options_.tls.get());
-  const std::shared_ptr<const tls::Material> material = options_.tls->material();
-  const std::unique_ptr<SSL, void (*)(SSL*)> ssl(SSL_new(material->ssl_context(tls::Role::kClient)), &SSL_free);
-  if (ssl == nullptr || SSL_set_fd(ssl.get(), socket.get()) != 1) return absl::UnavailableError("out of memory");
-  SSL_set_read_ahead(ssl.get(), 1);
-  const absl::Status handshake =
-      ClientHandshake(options_, ssl.get(), {MonotonicNow() + 2 * options_.connect_timeout, own_end_.get()}).Run();
-  if (!handshake.ok() && !reloaded.ok()) {
-    return absl::UnavailableError(
-        absl::StrCat(handshake.message(), "; the changed TLS files are not in use: ", reloaded.message()));
-  }
-  SYNOD_RETURN_IF_ERROR(handshake);
+  SYNOD_ASSIGN_OR_RETURN(const VerifiedConnection connection, ConnectToAny(options_, own_end_.get()));
+  SSL* const ssl = connection.ssl.get();
   if (!MarkEstablished()) return absl::OkStatus();
   // A6: a reload that distrusts or revokes the server's certificate ends the connection.
-  const auto recheck = [&, server = tls::PeerCertificateOf(ssl.get()).value_or(tls::PeerCertificate())] {
+  const auto recheck = [&, server = tls::PeerCertificateOf(ssl).value_or(tls::PeerCertificate())] {
     const std::shared_ptr<const tls::Material> current = options_.tls->material();
-    if (current->trust_digest() != material->trust_digest() && !current->StillTrusts(server))
-      shutdown(socket.get(), SHUT_RDWR);
+    if (current->trust_digest() != connection.material->trust_digest() && !current->StillTrusts(server))
+      shutdown(connection.socket.get(), SHUT_RDWR);
   };
   const tls::Subscription subscription = options_.tls->Subscribe(recheck);
   recheck();
-  absl::Status status = std::make_unique<Pump>(ssl.get(), own_end_.get())->Run();
-  if (status.ok()) SSL_shutdown(ssl.get());
+  absl::Status status = std::make_unique<Pump>(ssl, own_end_.get())->Run();
+  if (status.ok()) SSL_shutdown(ssl);
   return status;
 }
 

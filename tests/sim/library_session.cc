@@ -16,7 +16,10 @@ LibrarySession::LibrarySession(Surroundings around, const client::SessionTimes& 
   DriveSoon();
 }
 
-LibrarySession::~LibrarySession() { Leave(); }
+LibrarySession::~LibrarySession() {
+  Leave();
+  CloseGivenUp(/*silently=*/false);
+}
 
 void LibrarySession::Submit(client::Submission submission) {
   session_.Submit(std::move(submission), Now());
@@ -41,7 +44,14 @@ void LibrarySession::DriveSoon() {
 void LibrarySession::Drive() {
   const absl::Duration now = Now();
   session_.OnTick(now);
-  if (session_.TakeDisconnect()) Leave();
+  if (session_.TakeDisconnect()) {
+    if (wire_ != nullptr && session_.KeepsOpen(attempt_)) given_up_[attempt_] = std::exchange(wire_, nullptr);
+    Leave();
+  }
+  for (auto old = given_up_.begin(); old != given_up_.end();) {
+    const auto one = old++;
+    if (!session_.KeepsOpen(one->first)) given_up_.extract(one).mapped()->Cancel(/*silently=*/false);
+  }
   if (const auto connect = session_.TakeConnect()) Open(*connect);
   while (writable_) {
     std::optional<std::string> message = session_.TakeMessage(now);
@@ -73,8 +83,8 @@ void LibrarySession::Open(const client::Session::Connect& connect) {
     session_.OnStarted(attempt_, Now());
     DriveSoon();
   };
-  end.on_message = [this](v1::ServerMessage& message) {
-    session_.OnMessage(attempt_, message, Now());
+  end.on_message = [this, attempt = connect.attempt](v1::ServerMessage& message) {
+    session_.OnMessage(attempt, message, Now());
     DriveSoon();
   };
   end.on_ended = [this, attempt = connect.attempt, alive = std::weak_ptr<bool>(alive_)](const absl::Status& why) {
@@ -96,20 +106,27 @@ void LibrarySession::Leave() {
   if (wire_ != nullptr) std::exchange(wire_, nullptr)->Cancel(/*silently=*/false);
 }
 
+void LibrarySession::CloseGivenUp(bool silently) {
+  for (const auto& [attempt, wire] : std::exchange(given_up_, {})) wire->Cancel(silently);
+}
+
 // ---- what happens to it ----
 
 // What it writes to the old connection nobody hears, which it has to find out by itself.
 void LibrarySession::SetCut(bool cut) {
   cut_ = cut;
   if (cut && wire_ != nullptr) std::exchange(wire_, nullptr)->Cancel(/*silently=*/true);
+  if (cut) CloseGivenUp(/*silently=*/true);
 }
 
 void LibrarySession::Reset() {
   if (wire_ != nullptr) std::exchange(wire_, nullptr)->Reset();
+  for (const auto& [attempt, wire] : std::exchange(given_up_, {})) wire->Reset();
 }
 
 void LibrarySession::Broken(const std::weak_ptr<void>& server) {
   if (wire_ != nullptr) wire_->Broken(server);
+  for (const auto& [attempt, wire] : given_up_) wire->Broken(server);
 }
 
 }  // namespace synod::sim

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 
@@ -51,11 +52,13 @@ class LibrarySession {
   void Open(const client::Session::Connect& connect);
   void OnEnded(uint64_t attempt, const absl::Status& why);
   void Leave();
+  void CloseGivenUp(bool silently);
 
   const Surroundings around_;
   Random random_;
   client::Session session_;
   std::shared_ptr<SessionWire> wire_;
+  std::map<uint64_t, std::shared_ptr<SessionWire>> given_up_;  // by attempt; still open (S8)
   uint64_t attempt_ = 0;
   bool writable_ = false;  // as far as it knows
   bool cut_ = false;

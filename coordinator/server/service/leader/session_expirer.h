@@ -20,8 +20,8 @@ namespace synod::service {
 // more. Told the time; pure. It decides who is due; an expiry takes effect through the log.
 class SessionExpirer {
  public:
-  // S8: a new leader starts no disconnect grace period for so long. Healthy clients close their connections when the
-  // old leader stops answering, and may try that leader before they find a server that works.
+  // S8: a new leader starts no disconnect grace period for so long. Clients of release 0.3 close their connections
+  // when the old leader stops answering, and may try that leader before they find a server that works.
   static constexpr absl::Duration kGraceDelay = absl::Seconds(1);
 
   // `tick`: how often Due is called.

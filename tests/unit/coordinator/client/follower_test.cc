@@ -213,6 +213,16 @@ TEST_F(FollowerTest, ACursorThatIsTooOldEverywhereIsLost) {  // W3: with the old
   EXPECT_EQ(follower_->NextDeadline(), absl::InfiniteDuration());
 }
 
+TEST_F(FollowerTest, EveryServerBehindANameIsAskedBeforeACursorIsLost) {  // W3
+  Make(Cursor{5});
+  follower_->SetServersPerName(3);
+  for (const int64_t oldest : {70, 60, 80}) {
+    EXPECT_EQ(Start(), "5-all");
+    TooOld(Cursor{oldest});
+  }
+  EXPECT_THAT(TakeLog(), ElementsAre("interrupted", "lost 60-all"));
+}
+
 TEST_F(FollowerTest, AServerWithALongerWindowServesWhatAnotherRefused) {
   Make(Cursor{5}, 3);
   Start();

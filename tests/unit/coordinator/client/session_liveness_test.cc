@@ -229,6 +229,63 @@ TEST_F(SessionTest, WithAGraceAClientThatWasPausedDuringItsAttachCountsFromTheRe
   EXPECT_EQ(session_->state(), SessionState::kLost);
 }
 
+// S8: the server would take a close for a crash, however soon the client is back.
+class SessionWithAGrace : public SessionTest {
+ protected:
+  void SetUp() override {
+    SessionTimes times;
+    times.disconnect_grace = absl::Milliseconds(200);
+    Make(times);
+    Open(6000, 200);
+    Sent();
+  }
+  // The server says nothing for 3 s. Returns the attempt that was given up.
+  uint64_t Stall() {
+    const uint64_t attempt = attempt_;
+    now_ += absl::Seconds(3);
+    for (Step(); attempt_ == attempt; Step()) now_ = session_->NextDeadline();
+    return attempt;
+  }
+};
+
+TEST_F(SessionWithAGrace, AStreamStaysOpenUntilALaterOneAnswersAPing) {
+  const uint64_t silent = Stall();
+  const uint64_t never_started = Stall();
+  Attach();
+  const uint64_t perhaps_attached = Stall();
+  EXPECT_FALSE(session_->KeepsOpen(never_started));
+  Open(6000, 200);
+  const uint64_t ping = Sent().ping();
+  EXPECT_TRUE(session_->KeepsOpen(silent));
+  EXPECT_TRUE(session_->KeepsOpen(perhaps_attached)) << "its attach may still overtake this one";
+  Pong(ping);
+  EXPECT_FALSE(session_->KeepsOpen(silent));
+  EXPECT_FALSE(session_->KeepsOpen(perhaps_attached));
+}
+
+TEST_F(SessionWithAGrace, OnlyAFewStreamsStayOpenAndTheFirstIsAmongThem) {
+  const uint64_t first = Stall();
+  for (int i = 0; i < 20; ++i) {
+    Attach();
+    EXPECT_TRUE(session_->KeepsOpen(Stall()));
+  }
+  int open = 0;
+  for (uint64_t attempt = 0; attempt <= attempt_; ++attempt) open += session_->KeepsOpen(attempt) ? 1 : 0;
+  EXPECT_EQ(open, 8);
+  EXPECT_TRUE(session_->KeepsOpen(first));
+  session_->Abandon();
+  EXPECT_FALSE(session_->KeepsOpen(first));
+}
+
+TEST_F(SessionWithAGrace, AShorterGraceCountsBeforeTheEnsembleConfirmsIt) {
+  Pong(1);
+  const uint64_t old = attempt_;
+  session_->SetDisconnectGrace(absl::Milliseconds(90), now_);
+  EXPECT_TRUE(session_->KeepsOpen(old));
+  EXPECT_EQ(session_->HeldUntil(), now_ + absl::Milliseconds(60));
+  EXPECT_EQ(Attach().connect().disconnect_grace_ms(), 90u);
+}
+
 TEST_F(SessionTest, ASilentServerIsLeftWhileTheSessionIsStillHeld) {
   Make();
   Open();
