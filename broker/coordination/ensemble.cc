@@ -1,5 +1,6 @@
 #include "broker/coordination/ensemble.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/client/stream_loop.h"
 #include "coordinator/client/tls_relay.h"
 
 namespace synod::broker::coordination {
@@ -19,6 +21,8 @@ using client::ReadStrength;
 // A client that the servers refused, for its version or its credentials, is not replaced in a hurry.
 constexpr absl::Duration kRefusedPause = absl::Seconds(1);
 constexpr absl::Duration kTlsErrorInterval = absl::Seconds(1);
+constexpr absl::Duration kCalmCheckInterval = absl::Seconds(1);
+constexpr int kGraceGrowth = 5;
 constexpr uint32_t kPage = 10'000;  // names, or about 1 MB
 
 cluster::Value ValueOf(client::Data data, const client::Stat& stat) {
@@ -141,7 +145,7 @@ absl::Status Ensemble::Connect() {
   client::ClientOptions options;
   options.servers = options_.servers;
   options.session_timeout = options_.session_timeout;
-  options.disconnect_grace = options_.disconnect_grace;
+  options.disconnect_grace = grace_;
   options.seed = options_.seed;
   options.credentials = options_.credentials;
   options.tls_context = options_.tls;
@@ -194,6 +198,7 @@ void Ensemble::OnState(uint64_t generation, client::SessionState state) {
     case client::SessionState::kLost:
       return Tell(SessionState::kLost);
     case client::SessionState::kExpired:
+      LengthenGrace();
       Renew();
       return Tell(SessionState::kExpired);
     case client::SessionState::kClosed:
@@ -211,6 +216,26 @@ void Ensemble::Renew() {
   client_.reset();
   const absl::Status status = Connect();
   SYNOD_CHECK(status.ok()) << status;  // the same options were good before
+}
+
+void Ensemble::LengthenGrace() {
+  expired_at_ = client::MonotonicNow();
+  const absl::Duration longer = std::min(grace_ * kGraceGrowth, options_.session_timeout);
+  if (longer == grace_) return;
+  SLOG_WARN("the session expired while this broker was running; raising its disconnect grace to {} ms for {}",
+            absl::ToInt64Milliseconds(longer), absl::FormatDuration(options_.longer_grace_lasts));
+  if (std::exchange(grace_, longer) == options_.disconnect_grace) RestoreGraceWhenCalm();
+}
+
+void Ensemble::RestoreGraceWhenCalm() {
+  loop_->PostAfter(kCalmCheckInterval, scope_.Bind([this] {
+    if (closing_) return;
+    if (state_ != SessionState::kConnected || client::MonotonicNow() < expired_at_ + options_.longer_grace_lasts)
+      return RestoreGraceWhenCalm();
+    grace_ = options_.disconnect_grace;
+    SLOG_INFO("reconnecting to restore the disconnect grace of {} ms", absl::ToInt64Milliseconds(grace_));
+    client_->SetDisconnectGrace(grace_);
+  }));
 }
 
 void Ensemble::Tell(SessionState state) {

@@ -26,8 +26,8 @@ struct EnsembleOptions {
   // Java heap, which there are none of here; 6 s is the least that an ensemble grants unless its minSessionTimeout says
   // otherwise. Renewed six times within it, by a thread that nothing else of the broker holds up.
   absl::Duration session_timeout = absl::Seconds(6);
-  // When only the process dies its connection closes, and this long passes (S8). In it a broker whose server went away
-  // must have found another one: some milliseconds.
+  // When only the process dies its connection closes, and this long passes (S8). A broker that outlives its session was
+  // taken for dead wrongly, so each time it asks for a longer grace, up to the session timeout.
   absl::Duration disconnect_grace = absl::Milliseconds(200);
   uint64_t seed = 0;                            // of jitter and server order; 0: drawn from the system
   std::vector<client::Credential> credentials;  // presented at every connect
@@ -35,6 +35,7 @@ struct EnsembleOptions {
   client::Acl owner;         // the entries that may write the znodes that it creates (A16); empty: everybody
   std::string sasl_user;     // as whom `credentials` log in; empty: nobody
   std::string login_advice;  // for the message if the ensemble refuses the broker; empty: the usual advice
+  absl::Duration longer_grace_lasts = absl::Minutes(5);  // after the last session expired
 };
 
 enum class SessionState : uint8_t {
@@ -67,6 +68,7 @@ class Ensemble final : public cluster::Store {
   void Close(Task done);
 
   SessionState state() const { return state_; }
+  absl::Duration disconnect_grace() const { return grace_; }
   // PermissionDenied, with what to do, if the ensemble refused this broker or one of its calls since the session was
   // last connected.
   const absl::Status& refusal() const { return refusal_; }
@@ -78,6 +80,8 @@ class Ensemble final : public cluster::Store {
   // Another client, with another session.
   absl::Status Connect();
   void Renew();
+  void LengthenGrace();
+  void RestoreGraceWhenCalm();
   void MakeChroot();
   void WarnUnlessChrootExists(const client::Error& error);
   // Logs each new reason why TLS with a server fails. `logged` is the last one.
@@ -96,6 +100,8 @@ class Ensemble final : public cluster::Store {
   Executor* const loop_;
   OnSession on_session_;
   SessionState state_ = SessionState::kSuspended;
+  absl::Duration grace_ = options_.disconnect_grace;
+  absl::Duration expired_at_;  // MonotonicNow, while grace_ is longer than configured
   absl::Status refusal_;
   bool closing_ = false;
   bool chroot_made_ = false;

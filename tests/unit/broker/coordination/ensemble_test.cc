@@ -221,6 +221,35 @@ TEST_F(SessionsEnd, AnotherSessionFollowsByItself) {
   }
 }
 
+TEST_F(SessionsEnd, EachExpiryLengthensTheGraceUpToTheTimeout) {  // S8
+  Broker broker(&loop_, server_.address());
+  ASSERT_TRUE(broker.WaitFor(SessionState::kConnected));
+  for (const int seconds : {1, 5, 6, 6}) {
+    broker.states.clear();
+    ExpireAll();
+    ASSERT_TRUE(broker.WaitFor(SessionState::kConnected));
+    EXPECT_EQ(broker.store()->disconnect_grace(), absl::Seconds(seconds));
+  }
+}
+
+TEST_F(SessionsEnd, TheGraceIsRestoredWithinTheSameSession) {  // S8
+  EnsembleOptions options;
+  options.servers = server_.address();
+  options.longer_grace_lasts = absl::ZeroDuration();
+  int connections = 0;
+  const auto ensemble = Ensemble::Start(
+      options, &loop_, [&](SessionState state) { connections += state == SessionState::kConnected ? 1 : 0; });
+  ASSERT_TRUE(ensemble.ok()) << ensemble.status();
+  ASSERT_TRUE(loop_.RunUntil([&] { return connections > 0; }));
+  ExpireAll();
+  ASSERT_TRUE(loop_.RunUntil([&] { return (*ensemble)->disconnect_grace() > options.disconnect_grace; }));
+  ASSERT_TRUE(loop_.RunUntil([&] {
+    const std::lock_guard lock(state_->mutex);
+    return !state_->sessions.empty() && state_->sessions.begin()->second.generation > 1;
+  }));
+  EXPECT_EQ((*ensemble)->disconnect_grace(), options.disconnect_grace);
+}
+
 TEST_F(SessionsEnd, WhatWasNotAnsweredIsUnknownAndWhatWasNotSentIsNotDone) {
   Broker broker(&loop_, server_.address());
   ASSERT_TRUE(broker.WaitFor(SessionState::kConnected));
