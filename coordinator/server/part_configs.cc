@@ -59,6 +59,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.max_data_bytes = config.max_data_bytes;
   out.max_connections = config.max_connections == 0 ? std::numeric_limits<uint32_t>::max() : config.max_connections;
   out.max_outstanding = config.max_outstanding;
+  out.memory_limit_bytes = config.memory_limit_bytes;
   out.external_acls = config.external_acls;
   out.policy = config.policy;
   out.read_only_mode = config.read_only_mode;

@@ -37,6 +37,13 @@ bool IsDeniedQuota(std::string_view path, const ReadContext& context) {
          IsQuotaReadDenied(path, *context.identities, *context.policy, *context.state_machine);
 }
 
+// Brokers derive their budget for groups from memoryLimitMb. They see only their chroot, so any prefix is accepted.
+// ZooKeeper's clients and watches see only stored znodes.
+bool AsksForMemoryLimit(const GetData& op, const ReadContext& context) {
+  return context.memory_limit_bytes != 0 && !context.lenient_paths && !op.watch &&
+         op.path.ends_with("/synod/memory_limit");
+}
+
 class Reader {
  public:
   Reader(const ReadContext& context, Reply* reply) : context_(context), reply_(reply) {}
@@ -60,6 +67,11 @@ class Reader {
     std::optional<std::string_view> data;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
     Error e = tree().GetData(context_.caller, NodePath(op.path, context_), &data, &stat);
+    if (e == Error::kNoNode && AsksForMemoryLimit(op, context_)) {
+      reply_->stat.emplace();
+      reply_->data.emplace(absl::StrCat(context_.memory_limit_bytes));
+      return Error::kOk;
+    }
     if (e != Error::kOk) return Lenient(e);
     reply_->stat = stat;
     if (data) reply_->data.emplace(*data);

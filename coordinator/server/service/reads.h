@@ -31,6 +31,7 @@ struct ReadContext {
   watches::WatcherId watcher;
   bool lenient_paths = false;              // as in ConnectionOptions
   const access::Policy* policy = nullptr;  // null: only ACLs apply
+  uint64_t memory_limit_bytes = 0;
 };
 
 // Of the data, names and ACL entries in the reply to a single read.

@@ -46,6 +46,7 @@ struct ServiceConfig {
   uint64_t connection_bytes_max =
       4 << 20;                           // of requests not answered, per connection; beyond it the client is not read
   uint64_t total_bytes_max = 256 << 20;  // of all connections; beyond it nobody is read, and nobody new accepted
+  uint64_t memory_limit_bytes = 0;       // only to tell brokers; the Raft node enforces it
   uint64_t watch_bytes_max = 256 << 20;  // of all watches; beyond it a read that sets one is refused with kOverloaded
   // How much reading is done before other work gets the loop, in the units of read_cost.h (L12).
   uint32_t read_slice = 16'384;

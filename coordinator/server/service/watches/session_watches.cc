@@ -21,7 +21,8 @@ ReadContext SessionWatches::ContextOf(ClientConnection& connection) {
           &table_,
           watches::WatcherId(connection.id().value()),
           connection.options().lenient_paths,
-          &deps_.config.policy};
+          &deps_.config.policy,
+          deps_.config.memory_limit_bytes};
 }
 
 void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply) {

@@ -57,6 +57,24 @@ TEST_F(Reads, ListByPagesPrefixAndWish) {
   EXPECT_EQ(reply.entries[0].stat->data_length, 2);
 }
 
+TEST(MemoryLimitRead, IsAnsweredBelowAnyChrootUnlessAZnodeIsThere) {
+  ServiceConfig config = TestConfig();
+  config.memory_limit_bytes = 4096;
+  World w(config);
+  w.Lead();
+  FakeDoor& door = w.Connect();
+  w.ApplyOther(Create("/synod"));
+  w.ApplyOther(Create("/synod/memory_limit", "stored"));
+  w.Submit(door, {Read(1, GetData{"/kafka/synod/memory_limit"}), Read(2, GetData{"/synod/memory_limit"}),
+                  Read(3, GetData{"/kafka/synod/memory_limit", true}), Read(4, GetData{"/memory_limit"})});
+  w.loop.Run();
+  ASSERT_THAT(door.replies, SizeIs(4));
+  EXPECT_EQ(door.replies[0].data, "4096");
+  EXPECT_EQ(door.replies[1].data, "stored");
+  EXPECT_EQ(door.replies[2].error, tree::Error::kNoNode);
+  EXPECT_EQ(door.replies[3].error, tree::Error::kNoNode);
+}
+
 TEST_F(Reads, PagesHaveADefaultAndAMaximum) {
   w.ApplyOther(Create("/d"));
   for (int round = 0; round < 3; ++round) {
