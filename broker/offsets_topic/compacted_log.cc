@@ -73,10 +73,8 @@ std::vector<std::string> CompactedLog::KeysWithPrefix(const std::string& prefix)
 
 std::string CompactedLog::Read(int64_t offset, size_t max_bytes, bool at_least_one) const {
   constexpr std::string_view kNoHeaders("\0", 1);
-  if (offset >= end_offset_ || (max_bytes < kBatchHeaderBytes && !at_least_one)) return "";
   auto at = entries_.lower_bound(offset);
-  // An empty batch, as compaction leaves one, takes the reader across the gap to the end.
-  if (at == entries_.end()) return EncodeBatch({.base_offset = end_offset_ - 1}, "");
+  if (at == entries_.end()) return "";
   const int64_t base_offset = at->first;
   BatchBuilder batch(BatchHeader{.base_offset = base_offset});
   for (; at != entries_.end() && at->first - base_offset < INT32_MAX; ++at) {

@@ -12,7 +12,7 @@
 namespace synod::broker::offsets_topic {
 
 // Pure. Keeps the latest record of each key, and the most recently replaced ones, so that a reader that keeps up sees
-// every change. It starts at offset 0, and its end never falls.
+// every change. It starts at offset 0, its end never falls, and its last record, if it has any, is just below the end.
 class CompactedLog {
  public:
   static constexpr size_t kReplacedBytes = 256 << 10;
@@ -20,7 +20,7 @@ class CompactedLog {
 
   // A null value is a tombstone.
   void Append(const std::string& key, std::optional<std::string> value, int64_t timestamp_ms);
-  // Leaves a gap. Does nothing if the end is there already.
+  // Leaves a gap. Does nothing if the end is there already. REQUIRES: the log holds no records.
   void SkipTo(int64_t offset);
   // Stands for a tombstone that is not kept. REQUIRES: the log holds no records.
   void SkipTombstone() { resumable_offset_ = ++end_offset_; }
@@ -30,6 +30,8 @@ class CompactedLog {
   void ExpireTombstones();
 
   int64_t end_offset() const { return end_offset_; }
+  // The end for clients. Monitors wait for the record just below it, so a log without records shows 0.
+  int64_t high_watermark() const { return entries_.empty() ? 0 : end_offset_; }
   // False beyond the end, and where a reader would miss a tombstone that was dropped.
   bool CanResumeAt(int64_t offset) const {
     return offset == 0 || (offset >= resumable_offset_ && offset <= end_offset_);
@@ -39,7 +41,7 @@ class CompactedLog {
   const std::string* Find(const std::string& key) const;
   std::vector<std::string> KeysWithPrefix(const std::string& prefix) const;
 
-  // One batch, or nothing at the end. Only with `at_least_one` may its first record exceed `max_bytes`.
+  // One batch, or nothing if no record follows. Only with `at_least_one` may its first record exceed `max_bytes`.
   std::string Read(int64_t offset, size_t max_bytes, bool at_least_one) const;
 
   struct TimeMatch {

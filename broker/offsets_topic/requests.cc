@@ -63,7 +63,7 @@ FetchResponse Postponed(const FetchRequest& request) {
 CompactedLog::TimeMatch LookUp(const CompactedLog& log, int64_t timestamp) {
   constexpr int64_t kLatest = -1, kEarliest = -2, kLargestTimestamp = -3, kEarliestLocal = -4;
   if (timestamp >= 0) return log.FindTime(timestamp);
-  if (timestamp == kLatest) return {.offset = log.end_offset()};
+  if (timestamp == kLatest) return {.offset = log.high_watermark()};
   if (timestamp == kEarliest || timestamp == kEarliestLocal) return {.offset = 0};
   return timestamp == kLargestTimestamp ? log.FindLargestTime() : CompactedLog::TimeMatch{};
 }
@@ -148,7 +148,6 @@ std::set<int32_t> Requests::BeyondEnd(const Fetch& fetch) {
   return slots;
 }
 
-// An empty batch does not count: older versions of sarama do not advance past one, and would fetch in a tight loop.
 bool Requests::IsReady(const Fetch& fetch) {
   return std::ranges::any_of(fetch.partitions, [this](const auto& wish) {
     const CompactedLog* const log = Open(wish.partition).log;
@@ -192,7 +191,8 @@ void Requests::Answer(Fetch* fetch, FetchResponse response) {
     }
     auto& out = topic.partitions.emplace_back(Unread(wish.partition, error));
     if (error != ErrorCode::kNone) continue;
-    out.high_watermark = out.last_stable_offset = log->end_offset();
+    // A reader of records that are all gone is at the end, and keeps its position.
+    out.high_watermark = out.last_stable_offset = std::max(log->high_watermark(), wish.fetch_offset);
     out.log_start_offset = 0;
     if (fetch->read_committed) out.aborted_transactions.emplace();
     const int64_t room = std::min<int64_t>(fetch->max_bytes - sent, wish.partition_max_bytes);

@@ -115,7 +115,8 @@ class Kafka:
         return {number: {"leader": leader, "replicas": replicas, "isr": isr} for _, number, leader, replicas, isr in listed}
 
     def topics(self):
-        return sorted(topic[1] for topic in self.send(self.bootstrap, MetadataRequest[4](None, False)).topics)
+        listed = self.send(self.bootstrap, MetadataRequest[4](None, False)).topics
+        return sorted(name for _, name, is_internal, _ in listed if not is_internal)
 
     def create_topic(self, topic, replicas, settings):
         """`replicas` has a list of brokers per partition."""

@@ -184,7 +184,7 @@ def test_answers_are_filtered(site):
     equal([topic["name"] for topic in asked if topic["error_code"] == TOPIC], ["maybe"], "automatic creation needs Create")
     made = alice.ask("CreateTopics", topics=[{"name": "made2", "num_partitions": 1, "replication_factor": 1}])["topics"][0]
     equal((made["error_code"], made["topic_config_error_code"], made["configs"]), (0, TOPIC, []))
-    equal([topic["name"] for topic in admin.ask("Metadata")["topics"]], ["hidden", "made1", "made2", "seen"])
+    equal([topic["name"] for topic in admin.ask("Metadata")["topics"] if not topic["is_internal"]], ["hidden", "made1", "made2", "seen"])
 
     equal([group["group_id"] for group in alice.ask("ListGroups")["groups"]], ["mine"])
     equal([topic["name"] for topic in alice.ask("OffsetFetch", 7, group_id="mine")["topics"]], ["seen"])

@@ -198,6 +198,8 @@ protocol::MetadataResponse Metadata::Answer(const Question& question) const {
     for (const auto& [name, topic] : parts_.image->topics()) {
       if (!topic.deleting && HasStates(topic)) response.topics.push_back(view.Topic(name, topic));
     }
+    if (ListsOffsetsTopic(*parts_.image))
+      response.topics.push_back(view.Topic(std::string(cluster::kOffsetsTopic), cluster::OffsetsTopic()));
   }
   for (const std::string& name : question.names) {
     const cluster::TopicInfo* const topic = cluster::ReadableTopic(*parts_.image, name);

@@ -30,6 +30,10 @@ int32_t ControllerForClients(const cluster::ClusterImage& image, std::string_vie
   return -1;
 }
 
+bool ListsOffsetsTopic(const cluster::ClusterImage& image) {
+  return cluster::ServesOffsetsTopic(image) && HasStates(cluster::OffsetsTopicWithLeaders(image));
+}
+
 protocol::MetadataResponse MetadataView::Cluster() const {
   protocol::MetadataResponse response;
   for (const auto& [id, broker] : image_.brokers()) {

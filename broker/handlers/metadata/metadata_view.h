@@ -23,6 +23,10 @@ const cluster::Endpoint* EndpointOf(const cluster::BrokerInfo& broker, std::stri
 // broker is registered.
 int32_t ControllerForClients(const cluster::ClusterImage& image, std::string_view listener);
 
+// Whether lists of all topics have the built-in __consumer_offsets: it is served, and the controller has assigned
+// slots.
+bool ListsOffsetsTopic(const cluster::ClusterImage& image);
+
 using MetadataTopic = protocol::MetadataResponse::Topics;
 
 class MetadataView {

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/metadata/live_leader.h"
 #include "broker/handlers/metadata/metadata_view.h"
 
@@ -50,6 +51,7 @@ std::optional<std::vector<std::string>> TopicsFromCursor(const cluster::ClusterI
     for (const auto& [name, topic] : image.topics()) {
       if (!topic.deleting && HasStates(topic)) names.insert(names.end(), name);
     }
+    if (ListsOffsetsTopic(image)) names.emplace(cluster::kOffsetsTopic);
   }
   return std::vector<std::string>(cursor ? names.lower_bound(cursor->topic_name) : names.begin(), names.end());
 }
@@ -75,7 +77,8 @@ void DescribeTopicPartitions(const cluster::ClusterImage* image, Metadata* metad
       break;
     }
     asked.topics->push_back({.name = name});
-    if (const cluster::TopicInfo* const topic = image->topic(name)) partitions += topic->partitions.size();
+    if (const cluster::TopicInfo* const topic = cluster::ReadableTopic(*image, name))
+      partitions += topic->partitions.size();
   }
   metadata->Handle({.version = protocol::MetadataRequest::kMaxVersion, .listener = info.listener}, asked,
                    [first, room, page = std::move(page),

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/tools/client/call.h"
 #include "coordinator/base/status_macros.h"
 
@@ -38,6 +39,9 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection, const TopicNam
                                       absl::StrCat(node.host, ":", node.port), node.rack};
   }
   for (auto& listed : response.topics) {
+    // The built-in __consumer_offsets has no replicas, and its offsets are no counts of records, so it would distort
+    // the tools' totals, rates and health.
+    if (!topics.has_value() && listed.topic_id == broker::cluster::OffsetsTopic().id) continue;
     Topic& topic = metadata.topics[listed.name.value_or("")];
     topic.error_code = listed.error_code;
     topic.id.assign(listed.topic_id.bytes.begin(), listed.topic_id.bytes.end());

@@ -117,6 +117,7 @@ class OffsetsTopicTest : public ::testing::Test, public group::CoordinatorHarnes
         fetched.next_offset = BatchHeader::Decode(batch).next_offset();
         RecordReader reader(batch.substr(kBatchHeaderBytes));
         for (Record record; reader.Next(&record);) fetched.records.push_back(TextOf(record));
+        EXPECT_FALSE(fetched.records.empty()) << "kafka-python fails on a batch without records";
       }
       reply(fetched);
     };
@@ -186,7 +187,6 @@ TEST_F(OffsetsTopicTest, AWaitingFetchGetsACommitAsSoonAsItIsDurable) {
   const absl::Duration begun = loop.now();
   EXPECT_THAT(Read(), IsEmpty());
   EXPECT_EQ(loop.now() - begun, absl::Milliseconds(400));
-  EXPECT_EQ(position_, List(1, -1)) << "an empty batch leads to the end";
   const auto waiting = Send(1, Request(position_));
   brokers[1]->client->Cut();
   StartCommit(1, OneOffset("g", "t", 0, 1));
@@ -196,6 +196,23 @@ TEST_F(OffsetsTopicTest, AWaitingFetchGetsACommitAsSoonAsItIsDurable) {
   Pass();
   ASSERT_TRUE(waiting.came());
   EXPECT_THAT(waiting->records, ElementsAre("g t-0=1"));
+}
+
+TEST_F(OffsetsTopicTest, APartitionEndsAtZeroOrJustAfterItsLastRecord) {
+  EXPECT_EQ(List(1, -1), 0);
+  Commit(0, 5);
+  Read();
+  EXPECT_EQ(List(1, -1), position_);
+  brokers[1]->groups->Delete("g", [](ErrorCode) {});
+  Pass();
+  Read();
+  EXPECT_EQ(List(1, -1), position_);
+  MoveTo(2);
+  EXPECT_EQ(List(2, -1), 0);
+  EXPECT_THAT(Read(), IsEmpty()) << "the reader keeps its position";
+  Commit(0, 6);
+  EXPECT_THAT(Read(), ElementsAre("g t-0=6"));
+  EXPECT_EQ(List(2, -1), position_);
 }
 
 TEST_F(OffsetsTopicTest, TransactionalOffsetsAppearOnlyWhenCommitted) {
@@ -225,6 +242,7 @@ TEST_F(OffsetsTopicTest, AReaderResumesAtEachNewCoordinator) {
 }
 
 TEST_F(OffsetsTopicTest, AFormerOwnerNeitherResetsAReaderNorTellsALowerEnd) {
+  Commit(0, 5);
   brokers[1]->client->HoldImage(true);
   MoveTo(2);
   Read();
