@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/znodes.h"
@@ -28,13 +29,34 @@ GroupCoordinator::GroupCoordinator(const BrokerOptions* options, const cluster::
       executor_(executor),
       random_(random),
       events_(clock, executor),
+      budget_([this] { return owned_.size(); }),
       owned_({"group", options, image, store, clock, executor, options->offset_commit_interval,
               [this](const slots::Tenure& tenure) { slots_.OnConfirmed(tenure); },
               [this](int32_t slot, ErrorCode error) { slots_.OnReleased(slot, error); }}),
-      world_{options,  image,          clock,    executor,
-             &random_, owned_.queue(), &events_, [this](const std::string& group) { ReloadLater(group); }},
+      world_{options,  image,    clock,
+             executor, &random_, owned_.queue(),
+             &events_, &budget_, [this](const std::string& group) { ReloadLater(group); }},
       slots_(store, &owned_, &world_) {
   ExpireLater();
+}
+
+void GroupCoordinator::OnRegistered(const Registration& registration) {
+  UpdateBudget();
+  owned_.SetRegistration(registration);
+}
+
+// A server of release 0.3 or earlier has no such znode, so it sets no budget.
+void GroupCoordinator::UpdateBudget() {
+  if (const int64_t bytes = world_.options->groups_max_bytes; bytes >= 0)
+    return budget_.SetClusterBytes(static_cast<uint64_t>(bytes));
+  if (std::exchange(reading_limit_, true)) return;
+  store_->Read({std::string(kMemoryLimitPath)}, scope_.Bind([this](const cluster::Store::Values& values) {
+    reading_limit_ = false;
+    if (!values) return;
+    uint64_t limit = 0;
+    const bool known = values->front() && absl::SimpleAtoi(values->front()->data, &limit);
+    budget_.SetClusterBytes(known ? limit / kMemoryLimitDivisor : 0);
+  }));
 }
 
 void GroupCoordinator::OnImage(const cluster::ImageDelta& delta) {
@@ -51,6 +73,7 @@ void GroupCoordinator::OnImage(const cluster::ImageDelta& delta) {
 void GroupCoordinator::ExpireLater() {
   executor_->PostAfter(kExpiryInterval, scope_.Bind([this] {
     slots_.Expire();
+    UpdateBudget();
     ExpireLater();
   }));
 }
@@ -77,6 +100,10 @@ void GroupCoordinator::Heartbeat(const std::string& group, ConsumerHeartbeat req
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply({error});
+                if (request.epoch == kJoinEpoch) {
+                  if (const absl::Status status = live->Admit(request.principal); !status.ok())
+                    return reply({ErrorCode::kPolicyViolation, std::string(status.message())});
+                }
                 live->members().Heartbeat(std::move(request), std::move(reply));
               });
 }
@@ -85,7 +112,8 @@ void GroupCoordinator::Join(const std::string& group, JoinRequest request, JoinR
   if (group.empty() || group.size() > slots::kMaxGroupBytes) return reply({.error = ErrorCode::kInvalidGroupId});
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
-                if (live == nullptr) return reply({.error = error, .member_id = request.member.member_id});
+                if (live != nullptr && !live->Admit(request.principal).ok()) error = ErrorCode::kPolicyViolation;
+                if (error != ErrorCode::kNone) return reply({.error = error, .member_id = request.member.member_id});
                 live->members().Join(std::move(request), std::move(reply));
               });
 }
@@ -195,6 +223,7 @@ void GroupCoordinator::Delete(const std::string& group, ErrorReply reply) {
 void GroupCoordinator::CheckInvariants() const {
   owned_.CheckInvariants();
   slots_.CheckInvariants();
+  budget_.CheckInvariants();
 }
 
 }  // namespace synod::broker::group

@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
+#include "broker/group/budget.h"
 #include "broker/group/live_group.h"
 #include "broker/group/requests.h"
 #include "broker/group/slots.h"
@@ -33,6 +34,7 @@ namespace synod::broker::group {
 //   kNotCoordinator             another broker coordinates the group
 //   kCoordinatorNotAvailable    this one cannot tell: no session with the ensemble, or it did not take a write
 //   kCoordinatorLoadInProgress  the group is being read, and that takes long
+//   kPolicyViolation            the request would create the group, and the Budget has no room for it
 class GroupCoordinator {
  public:
   // All must outlive it.
@@ -40,7 +42,7 @@ class GroupCoordinator {
                    const Clock* clock, Executor* executor, Random random);
 
   // Again after every OnSessionLost, also if the session and the registration are the same.
-  void OnRegistered(const Registration& registration) { owned_.SetRegistration(registration); }
+  void OnRegistered(const Registration& registration);
   // B7: the role ends at once, and whoever waits is told.
   void OnSessionLost() { owned_.SetRegistration(std::nullopt); }
   void OnImage(const cluster::ImageDelta& delta);
@@ -88,6 +90,7 @@ class GroupCoordinator {
 
   // ---- for operators ----
   size_t owned_slots() const { return owned_.size(); }
+  const Budget& budget() const { return budget_; }
   const slots::WriteQueue& writes() const { return owned_.queue(); }
 
   // For tests, between two tasks of the loop.
@@ -95,16 +98,19 @@ class GroupCoordinator {
 
  private:
   void ExpireLater();
+  void UpdateBudget();
   void ReloadLater(const std::string& group);
 
   cluster::Store* const store_;
   Executor* const executor_;
   Random random_;
   EventLog events_;
+  Budget budget_;  // outlives the groups that the write queue keeps
   slots::OwnedSlots owned_;
   GroupWorld world_;
   Slots slots_;
   int64_t history_ = 0;
+  bool reading_limit_ = false;
   TaskScope scope_;
 };
 

@@ -4,7 +4,9 @@
 #include <set>
 #include <utility>
 
+#include "broker/access/principal.h"
 #include "broker/cluster/offsets_topic.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/group/consumer/conversion.h"
 #include "broker/group/subscription.h"
 #include "coordinator/base/check.h"
@@ -46,6 +48,29 @@ ErrorCode FirstError(const Commit& commit) {
   return ErrorCode::kNone;
 }
 
+bool HasValidOffset(const Commit& commit) {
+  return std::ranges::any_of(commit.topics, [](const Commit::Topic& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& one) { return one.error == ErrorCode::kNone; });
+  });
+}
+
+std::string UserOrAnonymous(const std::string& principal) { return principal.empty() ? access::kAnonymous : principal; }
+
+uint64_t BytesOfFacts(const MemberFacts& facts) {
+  uint64_t bytes = kZnodeBytes + facts.identity.member_id.size() + facts.identity.instance_id.value_or("").size() +
+                   facts.client_id.size() + facts.assignment.size();
+  for (const Protocol& protocol : facts.protocols) bytes += protocol.name.size() + protocol.metadata.size();
+  return bytes;
+}
+
+uint64_t BytesOfRecord(const MemberRecord& member) {
+  constexpr uint64_t kGrantBytes = 4;
+  uint64_t bytes = BytesOfFacts(member.facts) + member.rack.size() + member.subscription.regex.size() +
+                   kGrantBytes * (member.assigned.size() + member.revoking.size());
+  for (const std::string& topic : member.subscription.topics) bytes += topic.size() + sizeof(TopicId);
+  return bytes;
+}
+
 }  // namespace
 
 LiveGroup::LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim claim, StoredGroup stored)
@@ -56,7 +81,8 @@ LiveGroup::LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim
                {std::bind_front(&LiveGroup::Write, this), [this] { Notify({}); },
                 [this] { Doubt("the ensemble did not store its members"); }},
                &stored),
-      offsets_(std::move(stored.offsets)) {}
+      offsets_(std::move(stored.offsets)),
+      account_(world->budget, UserOrAnonymous(stored.creator), [this] { return StoredBytes(); }) {}
 
 void LiveGroup::Begin() {
   LookAtTopics();
@@ -64,15 +90,56 @@ void LiveGroup::Begin() {
   Notify({});
 }
 
+void LiveGroup::End(ErrorCode error) {
+  account_.Close();
+  members_.End(error);
+}
+
+absl::Status LiveGroup::Admit(const std::string& principal) {
+  if (exists()) return absl::OkStatus();
+  std::string user = UserOrAnonymous(principal);
+  if (absl::Status status = world_->budget->Admit(user); !status.ok()) {
+    SLOG_WARN_LIMITED("refused the new group {}: {}", name_, std::string(status.message()));
+    return status;
+  }
+  creator_unsaved_ = user != access::kAnonymous;
+  account_.SetUser(std::move(user));
+  return absl::OkStatus();
+}
+
+uint64_t LiveGroup::StoredBytes() const {
+  if (!exists()) return 0;
+  // The group's znode, its state, and the parent of its offsets.
+  uint64_t bytes = 3 * kZnodeBytes + name_.size() + offsets_.StoredBytes();
+  if (classic() != nullptr) {
+    for (const auto& [id, member] : classic()->members().by_id()) bytes += BytesOfFacts(member.facts);
+  } else {
+    for (const auto& [number, member] : consumer()->roster().all()) bytes += BytesOfRecord(member);
+  }
+  return bytes;
+}
+
 void LiveGroup::Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes) {
+  const bool makes_znode = creator_unsaved_ && std::ranges::any_of(writes, &cluster::Write::make_parents);
   ++open_writes_;
+  account_.Touch();
   world_->queue->Add(
       claim_, std::move(writes),
       [self = shared_from_this(), done = std::move(done)](ErrorCode error) mutable {
         --self->open_writes_;
+        self->account_.Touch();
         done(error);
       },
       removes);
+  if (makes_znode) SaveCreator();
+}
+
+// It follows the write that creates the group's znode, and does not create it itself: a group that never stores
+// anything must leave nothing behind.
+void LiveGroup::SaveCreator() {
+  creator_unsaved_ = false;
+  Write({cluster::Write::Set(cluster::GroupPath(name_), account_.user(), -1)},
+        [this](ErrorCode error) { creator_unsaved_ = error != ErrorCode::kNone; });
 }
 
 void LiveGroup::Notify(const Change& change) const {
@@ -127,6 +194,7 @@ void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
   if (const ErrorCode refusal = members_.MayCommit(commit); refusal != ErrorCode::kNone) commit.Fail(refusal);
   if (transactional && commit.admission->history != world_->image->history().id)
     commit.Fail(ErrorCode::kConcurrentTransactions);
+  if (HasValidOffset(commit) && !Admit(commit.principal).ok()) commit.Fail(ErrorCode::kPolicyViolation);
   WriteCommit(std::make_shared<OpenCommit>(OpenCommit{std::move(commit), std::move(reply)}));
   if (transactional) world_->queue->Hurry();
 }

@@ -7,6 +7,8 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "broker/group/budget.h"
 #include "broker/group/membership.h"
 #include "broker/group/offsets.h"
 #include "broker/group/requests.h"
@@ -24,10 +26,13 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void Begin();
 
   Membership& members() { return members_; }
+  // Before a request that would create the group: charges it to `principal`. Errors: as Budget::Admit, and never for a
+  // group that exists.
+  absl::Status Admit(const std::string& principal);
 
   // Answered when all of it is durable. Errors of a partition: as Group::MayCommit and WriteQueue,
-  // kUnknownTopicOrPartition, kOffsetMetadataTooLarge. With an admission also kConcurrentTransactions: ask for a new
-  // one.
+  // kUnknownTopicOrPartition, kOffsetMetadataTooLarge, kPolicyViolation (Admit). With an admission also
+  // kConcurrentTransactions: ask for a new one.
   void CommitOffsets(Commit commit, CommitReply reply);
   // See GroupCoordinator. Errors: as WriteQueue.
   void EndTransaction(TransactionKey transaction, bool commit, absl::AnyInvocable<void(ErrorCode)> reply);
@@ -44,7 +49,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void Expire();
 
   // This broker is not in charge any more, or does not trust what it believes: who waits is told `error`.
-  void End(ErrorCode error) { members_.End(error); }
+  void End(ErrorCode error);
 
   enum class Standing : uint8_t {
     kGood,
@@ -69,6 +74,8 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   // A group of either kind, as tools for classic groups expect it.
   Generation ClassicView() const;
   const Offsets& offsets() const { return offsets_; }
+  // An estimate of the ensemble's memory for it. Visits every member and offset.
+  uint64_t StoredBytes() const;
 
   void CheckInvariants() const;
 
@@ -78,6 +85,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
 
   // Counts the write as open until `done` ran, and keeps this alive.
   void Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes = 0);
+  void SaveCreator();
   void Notify(const Change& change) const;
   ErrorCode CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const;
   // Writes the partitions of the commit that have no error, in as many steps as it takes.
@@ -93,6 +101,8 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   const slots::SlotClaim claim_;
   Membership members_;
   Offsets offsets_;
+  Budget::Account account_;
+  bool creator_unsaved_ = false;
   Standing standing_ = Standing::kGood;
   int32_t open_writes_ = 0;
 };

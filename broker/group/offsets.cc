@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/group/budget.h"
 #include "broker/group/znodes.h"
 #include "coordinator/base/check.h"
 
@@ -208,6 +209,19 @@ std::vector<std::string> Offsets::Topics() const {
   std::vector<std::string> names;
   for (const auto& [name, topic] : topics_) names.push_back(name);
   return names;
+}
+
+uint64_t Offsets::StoredBytes() const {
+  uint64_t bytes = pending_.StoredBytes();
+  for (const auto& [name, topic] : topics_) {
+    bytes += kZnodeBytes + name.size();
+    for (const auto& [number, partition] : topic.partitions) {
+      const CommittedOffset& value = partition.value;
+      const bool has_details = partition.open_details > 0 || value.leader_epoch != -1 || !value.metadata.empty();
+      bytes += (has_details ? 2 : 1) * kZnodeBytes + value.metadata.size();
+    }
+  }
+  return bytes;
 }
 
 void Offsets::CheckInvariants(bool settled) const {

@@ -64,6 +64,8 @@ class Offsets {
   // Of the topic that the offsets were committed for. REQUIRES: it is one of Topics().
   const TopicId& IdOf(const std::string& topic) const { return topics_.at(topic).id; }
   size_t size() const { return size_; }
+  // An estimate of the ensemble's memory for them, with those that are staged or pending. Visits every offset.
+  uint64_t StoredBytes() const;
 
   PendingOffsets& pending() { return pending_; }
   const PendingOffsets& pending() const { return pending_; }

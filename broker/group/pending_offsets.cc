@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/group/budget.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
 
@@ -125,6 +126,15 @@ std::set<TransactionKey> PendingOffsets::Transactions() const {
     }
   }
   return found;
+}
+
+uint64_t PendingOffsets::StoredBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& [partition, producers] : partitions_) {
+    for (const auto& [id, entry] : producers)
+      bytes += kZnodeBytes + 2 * partition.topic.size() + (entry.stored ? entry.stored->value.metadata.size() : 0);
+  }
+  return bytes;
 }
 
 void PendingOffsets::CheckInvariants(bool settled) const {

@@ -51,6 +51,8 @@ class PendingOffsets {
   // Also while the write is in flight (T9).
   bool Has(const TopicPartition& partition) const { return partitions_.contains(partition); }
   bool empty() const { return partitions_.empty(); }
+  // As Offsets::StoredBytes.
+  uint64_t StoredBytes() const;
 
   // `settled`: every write has been settled.
   void CheckInvariants(bool settled) const;

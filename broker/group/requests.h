@@ -124,6 +124,7 @@ struct Commit {
   std::optional<Admission> admission = std::nullopt;
   bool by_id = false;               // the topics come with their ids, and the coordinator fills in the names
   bool knows_member_epochs = true;  // OffsetCommit 9 and later
+  std::string principal = {};
 
   void Fail(ErrorCode error) {
     for (Topic& topic : topics) {

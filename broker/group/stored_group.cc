@@ -101,10 +101,12 @@ void ReadGroup(cluster::Store* store, const std::string& group,
     }
     Answered(reading, pending.has_value());
   });
-  store->Read({cluster::GroupStatePath(group)}, [reading](const cluster::Store::Values& values) {
-    if (values && values->front()) TakeState(reading, values->front()->data);
-    Answered(reading, values.has_value());
-  });
+  store->Read({cluster::GroupStatePath(group), cluster::GroupPath(group)},
+              [reading](const cluster::Store::Values& values) {
+                if (values && values->back()) reading->stored->creator = values->back()->data;
+                if (values && values->front()) TakeState(reading, values->front()->data);
+                Answered(reading, values.has_value());
+              });
   store->List(PartsPath(group), false, [reading](const cluster::Store::Children& sets) {
     if (sets) {
       for (const auto& [name, value] : *sets) reading->stored->parts.Load(name);

@@ -20,6 +20,7 @@ struct StoredGroup {
   StateParts parts = {};
   std::optional<ConsumerState> consumer = std::nullopt;          // instead of `generation`
   std::map<uint64_t, std::optional<MemberRecord>> members = {};  // of all sets; nullopt: malformed
+  std::string creator = {};                                      // a principal; empty: anonymous, or not recorded
 };
 
 // Reads all of it; `done` gets null if the ensemble could not answer. Nobody else may write it meanwhile: the reads are

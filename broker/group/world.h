@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/group/budget.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
 #include "broker/slots/write_queue.h"
@@ -32,6 +33,7 @@ struct GroupWorld {
   Random* random;
   slots::WriteQueue* queue;
   EventLog* events;
+  Budget* budget;
   // Reads a doubtful group again soon, even if nobody asks for it.
   std::function<void(const std::string& group)> reload;
   ChangeListener listener = nullptr;

@@ -82,7 +82,8 @@ struct BrokerOptions {
   absl::Duration offsets_retention = absl::Hours(24 * 7);                  // offsets.retention.minutes
   int32_t offset_metadata_max_bytes = 4096;                                // offset.metadata.max.bytes
   absl::Duration offset_commit_interval =
-      absl::Milliseconds(5);  // commits within it are one write to the ensemble (B8)
+      absl::Milliseconds(5);      // commits within it are one write to the ensemble (B8)
+  int64_t groups_max_bytes = -1;  // synod.max.groups.bytes; 0: no budget; -1: a part of the ensemble's memory limit
   ConsumerGroupOptions consumer_groups;
   // ---- transactions ----
   absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms

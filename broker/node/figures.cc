@@ -191,10 +191,13 @@ void Node::CountPartitions(Figures* figures) const {
 
 void Node::CountGroups(Figures* figures) const {
   figures->groups.slots = static_cast<int32_t>(groups_.owned_slots());
+  figures->groups.budget_bytes = groups_.budget().allowance();
+  figures->groups.refused = groups_.budget().refusals();
   std::vector<group::LiveGroup*> groups;
   groups_.List(&groups);
   for (const group::LiveGroup* group : groups) {
     ++figures->groups.coordinated;
+    figures->groups.stored_bytes += group->StoredBytes();
     figures->groups.members += static_cast<int32_t>(group->member_count());
     if (group->member_count() > 0 && std::string_view(group->state_name()) != "Stable") ++figures->groups.rebalancing;
     for (const auto& [name, committed] : PositionsOf(*group, *parts_.image)) {

@@ -66,6 +66,10 @@ struct GroupCounts {
   int32_t members = 0;
   int32_t rebalancing = 0;
   int32_t slots = 0;  // of the 50
+  // group/budget.h
+  uint64_t stored_bytes = 0;
+  uint64_t budget_bytes = 0;
+  uint64_t refused = 0;
 };
 
 struct TransactionCounts {

@@ -134,6 +134,7 @@ void AddGroups(BrokerOptions* o, Setters* setters) {
       {"group.max.size", Integer(&o->group_max_size, 1, kInt32Max)},
       {"offsets.retention.minutes", runtime::Duration(&o->offsets_retention, absl::Minutes(1), 1, kInt32Max)},
       {"offset.metadata.max.bytes", Integer(&o->offset_metadata_max_bytes, 0, kInt32Max)},
+      {"synod.max.groups.bytes", Integer(&o->groups_max_bytes, -1, kInt64Max)},
       {"synod.offset.commit.interval.ms", Millis(&o->offset_commit_interval, 0, 1000)},
   });
 }

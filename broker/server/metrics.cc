@@ -167,6 +167,13 @@ void Groups(const node::Figures& f, PrometheusText* out) {
       .Add(f.groups.members);
   out->Gauge("synod_broker_groups_rebalancing", "Consumer groups on this broker that are rebalancing")
       .Add(f.groups.rebalancing);
+  out->Gauge("synod_broker_groups_stored_bytes",
+             "Estimated memory of the ensemble that this broker's groups use, in bytes")
+      .Add(f.groups.stored_bytes);
+  out->Gauge("synod_broker_groups_budget_bytes", "This broker's part of the budget for groups, in bytes; 0 if none")
+      .Add(f.groups.budget_bytes);
+  out->Counter("synod_broker_groups_refused_total", "Requests for a new group that were refused because of the budget")
+      .Add(f.groups.refused);
   auto labels = [](const node::GroupOffset& offset) {
     Labels all = Of(offset.partition);
     all.insert(all.begin(), {"group", offset.group});

@@ -70,7 +70,8 @@ synod.max.transactional.ids=1000 transaction.abort.timed.out.transaction.cleanup
 replica.fetch.wait.max.ms=400 replica.fetch.max.bytes=2000000 replica.fetch.response.max.bytes=20000000 synod.isr.change.interval.ms=50
 log.retention.check.interval.ms=1000 replica.high.watermark.checkpoint.interval.ms=1000 group.initial.rebalance.delay.ms=100
 group.min.session.timeout.ms=1000 group.max.session.timeout.ms=100000 group.max.size=10 offsets.retention.minutes=100
-offset.metadata.max.bytes=100 synod.offset.commit.interval.ms=10 synod.admin.enable=true synod.admin.address=127.0.0.1
+offset.metadata.max.bytes=100 synod.offset.commit.interval.ms=10 synod.max.groups.bytes=1000000
+synod.admin.enable=true synod.admin.address=127.0.0.1
 synod.authentication.timeout.ms=5000 synod.max.unauthenticated.connections=100 synod.max.unauthenticated.connections.per.ip=10
 synod.admin.port=12711 synod.messages.level=warn synod.messages.format=text synod.audit.enable=true synod.audit.file=@DIR@/audit
 synod.messages.file=@DIR@/messages log.cleanup.policy=compact compression.type=producer

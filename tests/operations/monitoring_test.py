@@ -75,6 +75,8 @@ CASES = [
     ("", "broker", {"synod_partition_last_stable_offset": "0+9x90", "synod_partition_high_watermark": "5+9x90"}),  # busy
     ("", "broker", {"synod_partition_high_watermark": "0x85 1x4"}),  # a new transaction in an idle partition
     ("TransactionsBlocked", "broker", {"synod_broker_transactions_blocked/1": 1}),
+    ("", "broker", {"synod_broker_groups_stored_bytes": 900}),  # no budget
+    ("GroupBudgetNear", "broker", {"synod_broker_groups_stored_bytes/2": 900, "synod_broker_groups_budget_bytes": 1000}),
     ("LogDirectoryOffline", "broker", {"synod_broker_log_dir_offline/1": 1}),
     ("LogDirectorySlow", "broker", {"synod_broker_log_dir_slow/1": "0x80 1 0 1 0 1 0 1 0 1 0"}),
     ("", "broker", {"synod_broker_log_dir_slow/1": "0x87 1 0 0", "synod_broker_maintenance/2": "0x80 1x9"}),  # both are brief

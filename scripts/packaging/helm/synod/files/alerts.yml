@@ -262,6 +262,14 @@ groups:
         annotations:
           summary: "An unfinished transaction holds up the read_committed consumers of {{ $labels.topic }}:{{ $labels.partition }}"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#stuck-transaction
+      - alert: SynodGroupBudgetNear
+        expr: >-
+          synod_broker_groups_stored_bytes{job="synod-broker"} / (synod_broker_groups_budget_bytes{job="synod-broker"} > 0) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The groups of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their budget; past it, new groups are refused"
+          runbook_url: file:///usr/share/doc/synod/groups.md#the-budget
       - alert: SynodTransactionsBlocked
         expr: max by (synod_cluster) (synod_broker_transactions_blocked{job="synod-broker"}) == 1
         for: 2m
