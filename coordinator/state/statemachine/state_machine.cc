@@ -1,8 +1,10 @@
 #include "coordinator/state/statemachine/state_machine.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "coordinator/base/check.h"
 #include "coordinator/base/server_number.h"
@@ -21,6 +23,33 @@ constexpr int64_t kRecordCostNs = 1000;
 // their slots are requested together.
 constexpr size_t kPrefetchFromNodes = 50'000;
 constexpr size_t kPrefetchCommands = 16;
+
+// Whether the command leaves less data in the znodes that exist, and adds none. Like deletes, such writes cannot go on
+// for ever, so they do not use up a disk's reserve. Brokers end transactions with them (T11).
+bool ShrinksData(const tree::DataTree& tree, std::string_view bytes) {
+  absl::StatusOr<Command> command = DecodeCommand(bytes);
+  if (!command.ok()) return false;
+  std::vector<TreeOp> ops;
+  if (auto* multi = std::get_if<MultiOp>(&command->operation)) ops = std::move(multi->ops);
+  if (auto* set = std::get_if<SetDataOp>(&command->operation)) ops.emplace_back(std::move(*set));
+  std::set<std::string_view> paths;
+  int64_t freed = 0;
+  const auto replace = [&](std::string_view path, const NodeData& data) {
+    tree::Stat stat;
+    if (!paths.insert(path).second || tree.Exists(access::Caller::Unrestricted(), path, &stat) != tree::Error::kOk)
+      return false;
+    freed += stat.data_length - static_cast<int64_t>(data ? data->size() : 0);
+    return true;
+  };
+  const auto counted = [&](const TreeOp& op) {
+    if (const auto* set = std::get_if<SetDataOp>(&op)) return replace(set->path, set->data);
+    if (const auto* create = std::get_if<CreateOp>(&op))
+      return create->on_existing == OnExisting::kSet && replace(create->path, create->data);
+    if (const auto* removal = std::get_if<DeleteOp>(&op)) return !removal->missing_ok && replace(removal->path, {});
+    return std::holds_alternative<CheckOp>(op);
+  };
+  return std::ranges::all_of(ops, counted) && freed > 0;
+}
 
 class Loader final : public interfaces::StateLoader {
  public:
@@ -153,6 +182,7 @@ std::string StateMachine::AdmitCommand(std::string command, interfaces::Shortage
   if (shortage == interfaces::Shortage::kVersion)
     return EncodeRefusalOf(command, tree::Error::kTooLarge).value_or(std::move(command));
   if (shortage == interfaces::Shortage::kNone || PeekGrowth(command) != CommandGrowth::kGrows) return command;
+  if (ShrinksData(tree(), command)) return command;
   const tree::Error refusal =
       shortage == interfaces::Shortage::kDisk ? tree::Error::kRefusedDisk : tree::Error::kRefusedMemory;
   return EncodeRefusalOf(command, refusal).value_or(std::move(command));

@@ -162,8 +162,8 @@ class StateMachine final : public interfaces::StateMachine {
   std::unique_ptr<interfaces::StateLoader> NewLoader() override;
   void Install(std::unique_ptr<interfaces::StateLoader> loader, const interfaces::SnapshotMeta& meta) override;
   size_t memory_bytes() const override;
-  // Refuses what PeekGrowth (command_codec.h) says grows, when growth is refused. Deletes, checks, syncs, closes
-  // and everything about sessions go on. Shortage::kVersion refuses any command, with kTooLarge.
+  // Refuses what PeekGrowth (command_codec.h) says grows, when growth is refused. Deletes, writes that shorten
+  // data, checks, syncs and everything about sessions go on. Shortage::kVersion refuses any command, with kTooLarge.
   std::string AdmitCommand(std::string command, interfaces::Shortage shortage) override;
   uint32_t VersionOf(std::string_view command) const override { return PeekVersion(command); }
   std::string_view EncodedRoster() const override { return Setting(kRosterSetting).value_or(std::string_view()); }

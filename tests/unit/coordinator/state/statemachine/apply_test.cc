@@ -318,6 +318,25 @@ TEST_F(Apply, WritesThatGrowAreRefusedUnderTheirNumberAndLiftedByThemselves) {  
   EXPECT_EQ(admitted(8, CloseSessionOp{}, Shortage::kDisk).error, Error::kOk);
 }
 
+TEST_F(Apply, WritesThatShortenDataAreAdmittedInAShortage) {  // L11, T11
+  const MultiOp prepare{{CreateOp{"/long", "1234"}, CreateOp{"/short", "1"}}};
+  ASSERT_EQ(h_.Unary(prepare).error, Error::kOk);
+  const CreateOp put{.path = "/short", .data = "123", .on_existing = OnExisting::kSet};
+  for (const auto shortage : {interfaces::Shortage::kMemory, interfaces::Shortage::kDisk}) {
+    const auto admits = [&](Operation operation) {
+      const std::string bytes = EncodeCommand({.operation = std::move(operation)});
+      return h_.machine.AdmitCommand(bytes, shortage) == bytes;
+    };
+    EXPECT_TRUE(admits(SetDataOp{"/long", "123"}));
+    EXPECT_TRUE(admits(MultiOp{{CheckOp{"/short"}, SetDataOp{"/long", "123"}}}));
+    EXPECT_TRUE(admits(MultiOp{{DeleteOp{"/long"}, put}}));
+    EXPECT_FALSE(admits(SetDataOp{"/long", "abcd"}));
+    EXPECT_FALSE(admits(MultiOp{{SetDataOp{"/long", "123"}, put}}));
+    EXPECT_FALSE(admits(MultiOp{{SetDataOp{"/long", ""}, SetDataOp{"/long", "12345"}}}));
+    EXPECT_FALSE(admits(MultiOp{{DeleteOp{"/long"}, CreateOp{.path = "/new", .on_existing = OnExisting::kSet}}}));
+  }
+}
+
 TEST_F(Apply, WhatIsNotRefusedIsAdmittedByteForByte) {
   std::string create = EncodeCommand({.operation = CreateOp{"/a"}});
   EXPECT_EQ(h_.machine.AdmitCommand(create, interfaces::Shortage::kNone), create);
