@@ -79,6 +79,11 @@ std::vector<AbortedTransaction> AbortedIndex::Overlapping(int64_t from, int64_t 
   return found;
 }
 
+bool AbortedIndex::MayCover(int64_t producer_id, int64_t offset) const {
+  return offset < dropped_below_ ||
+         std::ranges::count(Overlapping(offset, offset + 1), producer_id, &AbortedTransaction::producer_id) > 0;
+}
+
 void AbortedIndex::CutFrom(int64_t offset) {
   if (const auto block = FromMarker(blocks_, offset); block != blocks_.end()) {
     recent_.clear();

@@ -28,6 +28,8 @@ class AbortedIndex {
   void Add(const AbortedTransaction& aborted);
   // Those that overlap the offsets [from, to), sorted by first offset.
   std::vector<AbortedTransaction> Overlapping(int64_t from, int64_t to) const;
+  // Whether the producer's finished batch at `offset` was aborted, or lies where entries were dropped.
+  bool MayCover(int64_t producer_id, int64_t offset) const;
   // Both go by the offset of the marker.
   void CutFrom(int64_t offset);
   void DropBelow(int64_t offset);

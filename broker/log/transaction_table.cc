@@ -20,15 +20,38 @@ void EncodeOpen(const OpenTransaction& open, ByteWriter* out) {
 
 OpenTransaction DecodeOpen(ByteReader* in) { return {in->SignedVarint(), static_cast<int16_t>(in->SignedVarint())}; }
 
+// Of the remembered batch that begins with the same sequence in the same epoch; -1: there is none.
+int64_t OffsetOfSequence(const BatchHeader& batch, const ProducerTable& producers) {
+  const auto known = producers.producers().find(batch.producer_id);
+  if (known == producers.producers().end() || known->second.epoch != batch.producer_epoch) return -1;
+  for (size_t i = 0; i < static_cast<size_t>(known->second.count); ++i) {
+    if (known->second.batches[i].first_sequence == batch.base_sequence) return known->second.batches[i].base_offset;
+  }
+  return -1;
+}
+
 }  // namespace
 
 ProducerTable::Verdict TransactionTable::Check(const BatchHeader& batch, const ProducerTable& producers) const {
   if (!used_) return producers.Check(batch);
   const auto open = open_.find(batch.producer_id);
   int16_t epoch = open == open_.end() ? int16_t{-1} : open->second.epoch;
-  if (const auto marker = markers_.find(batch.producer_id); marker != markers_.end())
-    epoch = std::max(epoch, marker->second.epoch);
+  const auto marker = markers_.find(batch.producer_id);
+  if (marker != markers_.end()) epoch = std::max(epoch, marker->second.epoch);
   ProducerTable::Verdict verdict = producers.Check(batch, epoch);
+  // T12. librdkafka reuses the sequences of batches that it gave up in an abort. Storing the batch would be wrong if it
+  // is a delayed copy instead. After this error, clients abort and go on with a new epoch.
+  const bool repeats = verdict.duplicate != nullptr || verdict.error == ErrorCode::kOutOfOrderSequenceNumber;
+  if (repeats && marker != markers_.end()) {
+    const int64_t offset = OffsetOfSequence(batch, producers);
+    if (offset >= 0 && offset < marker->second.offset && aborted_.MayCover(batch.producer_id, offset)) {
+      return {ErrorCode::kUnknownProducerId,
+              absl::StrCat("producer ", batch.producer_id, " sent sequence ", batch.base_sequence,
+                           ", which its earlier transaction used at offset ", offset,
+                           "; abort this transaction and continue with a new epoch"),
+              nullptr};
+    }
+  }
   if (batch.transactional() || open == open_.end() || verdict.error == ErrorCode::kInvalidProducerEpoch ||
       verdict.duplicate != nullptr) {
     return verdict;

@@ -38,6 +38,35 @@ TEST_F(TransactionLogTest, AMarkerIsKafkasControlBatch) {
   EXPECT_FALSE(DecodeMarker(BatchBuilder().Add(std::string(4, '\0'), std::string(6, '\0'), kNow).Build()));
 }
 
+TEST_F(TransactionLogTest, T12AnAbortedBatchHasNoDuplicates) {
+  Send(1);
+  Commit(1);
+  Send(2);
+  Send(1);
+  EXPECT_TRUE(Append(InTransaction(1, 0, 1)).duplicate);
+  Abort(1);
+  Commit(2);
+  Commit(1);
+  Restart(/*clean=*/false);
+  EXPECT_TRUE(Append(InTransaction(1, 0, 0)).duplicate);
+  EXPECT_TRUE(Append(InTransaction(2, 0, 0)).duplicate);
+  EXPECT_EQ(Append(InTransaction(1, 0, 1)).error, ErrorCode::kUnknownProducerId);
+  BatchHeader longer = From(1, 0, 1);
+  longer.attributes = BatchHeader::kTransactional;
+  EXPECT_EQ(Append(BatchBuilder(longer).Add("k", "v", kNow).Add("k", "v", kNow).Build()).error,
+            ErrorCode::kUnknownProducerId);
+  Send(1);
+  EXPECT_TRUE(Append(InTransaction(1, 0, 2)).duplicate);
+}
+
+TEST(AbortedEntries, T12ABatchMayBeAbortedOnceItsEntryIsDropped) {
+  AbortedIndex index;
+  index.Add({1, 3, 5});
+  index.DropBelow(6);
+  EXPECT_TRUE(index.MayCover(1, 4));
+  EXPECT_FALSE(index.MayCover(1, 6));
+}
+
 TEST_F(TransactionLogTest, T6SequencesContinueAcrossAMarkerUnlessItRaisesTheEpoch) {
   Send(1);
   EXPECT_EQ(Append(MakeBatch(1, "v", kNow, From(1, 0, 1))).error, ErrorCode::kInvalidTxnState);
