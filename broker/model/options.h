@@ -89,6 +89,7 @@ struct BrokerOptions {
   absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms
   int32_t transactional_ids_max = 200'000;  // synod.max.transactional.ids, divided evenly among the slots
+  bool refuse_late_end_txn = false;         // synod.transaction.refuse.late.end
   // transaction.abort.timed.out.transaction.cleanup.interval.ms
   absl::Duration transaction_sweep_interval = absl::Seconds(10);
 

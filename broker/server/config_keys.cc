@@ -159,6 +159,7 @@ void AddTransactions(BrokerOptions* o, Setters* setters) {
       {"transaction.max.timeout.ms", Millis(&o->transaction_timeout_max, 1)},
       {"transactional.id.expiration.ms", Millis(&o->transactional_id_expiration, 1)},
       {"transaction.abort.timed.out.transaction.cleanup.interval.ms", Millis(&o->transaction_sweep_interval, 1)},
+      {"synod.transaction.refuse.late.end", Boolean(&o->refuse_late_end_txn)},
       {"synod.max.transactional.ids", Integer(&o->transactional_ids_max, cluster::kGroupSlots, kInt32Max)},
   });
 }

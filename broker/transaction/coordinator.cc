@@ -90,12 +90,16 @@ void Coordinator::Submit(const std::string& id, Operation operation) {
 
 // ---- producers ----
 
-void Coordinator::InitProducer(const std::string& id, Producer claimed, int32_t timeout_ms, Reply reply) {
+void Coordinator::InitProducer(const std::string& id, const std::string& principal, Producer claimed,
+                               int32_t timeout_ms, Reply reply) {
   if (timeout_ms <= 0 || absl::Milliseconds(timeout_ms) > parts_.options->transaction_timeout_max)
     return reply({ErrorCode::kInvalidTransactionTimeout});
-  auto rule = [this, slot = slots::SlotOf(id), claimed, timeout_ms](const Context& context, Record* record) {
-    if (!record->exists() && !MakeRoom(&slots_[slot])) return ErrorCode::kCoordinatorNotAvailable;
-    return Initialize(context, claimed, timeout_ms, record);
+  const uint32_t user = UserOf(principal);
+  auto rule = [this, slot = slots::SlotOf(id), user, claimed, timeout_ms](const Context& context, Record* record) {
+    if (!record->exists() && !MakeRoom(&slots_[slot], user)) return ErrorCode::kCoordinatorNotAvailable;
+    const ErrorCode error = Initialize(context, claimed, timeout_ms, record);
+    if (error == ErrorCode::kNone) record->user = user;
+    return error;
   };
   Submit(id, {Operation::Kind::kFence, rule, std::move(reply)});
 }
@@ -183,24 +187,30 @@ void Coordinator::Inquire(const Step& step, StepReply reply) {
 
 // ---- idle ids ----
 
-bool Coordinator::MakeRoom(Slot* slot) {
+bool Coordinator::MakeRoom(Slot* slot, uint32_t user) {
   const size_t limit = std::max(parts_.options->transactional_ids_max / cluster::kGroupSlots, 1);
   if (slot->ids.size() <= limit + slot->deleting) return true;
-  LiveId* oldest = nullptr;
   size_t records = 0;
-  for (auto& [name, id] : slot->ids) {
+  std::map<uint32_t, size_t> owned;  // by user
+  for (const auto& [name, id] : slot->ids) {
     records += id.record().exists() || id.creating() ? 1 : 0;
-    if (!id.idle() || !id.record().exists()) continue;
-    if (oldest == nullptr || id.record().updated_ms < oldest->record().updated_ms) oldest = &id;
+    if (id.record().exists()) ++owned[id.record().user];
   }
   if (records < limit + slot->deleting) return true;
+  const auto rank = [&owned](const LiveId& id) { return std::pair(owned[id.record().user], -id.record().updated_ms); };
+  const size_t own = owned[user];
+  LiveId* evicted = nullptr;
+  for (auto& [name, id] : slot->ids) {
+    if (!id.idle() || !id.record().exists() || owned[id.record().user] < own) continue;
+    if (evicted == nullptr || rank(id) > rank(*evicted)) evicted = &id;
+  }
   SLOG_WARN_LIMITED(
       "a coordinator slot has reached its share of synod.max.transactional.ids ({}), so {}; raise the limit",
       parts_.options->transactional_ids_max,
-      oldest == nullptr ? "new ids are refused" : "the id that was idle longest is deleted");
-  if (oldest == nullptr) return false;
+      evicted == nullptr ? "new ids are refused" : "the longest idle id of the user with the most ids is deleted");
+  if (evicted == nullptr) return false;
   ++shared_.counts.evicted;
-  Delete(slot, oldest);
+  Delete(slot, evicted);
   return true;
 }
 

@@ -39,7 +39,8 @@ class Coordinator {
   void OnImage();
 
   // Also kInvalidTransactionTimeout.
-  void InitProducer(const std::string& id, Producer claimed, int32_t timeout_ms, Reply reply);
+  void InitProducer(const std::string& id, const std::string& principal, Producer claimed, int32_t timeout_ms,
+                    Reply reply);
   void AddParticipants(const std::string& id, Producer producer, Participants participants, uint64_t connection,
                        Reply reply);
   void VerifyParticipants(const std::string& id, Producer producer, Participants participants, Reply reply);
@@ -70,8 +71,8 @@ class Coordinator {
   void Submit(const std::string& id, Operation operation);
   Operation Adding(Operation::Kind kind, Producer producer, Participants participants) const;
   void Inquire(const Step& step, StepReply reply);
-  // For one more record. False: the slot is full, and none of its ids is idle.
-  bool MakeRoom(Slot* slot);
+  // For one more record of `user`. False: the slot is full, and no user with at least as many ids has an idle one.
+  bool MakeRoom(Slot* slot, uint32_t user);
   void Delete(Slot* slot, LiveId* id);
 
   const Parts parts_;

@@ -13,6 +13,10 @@ constexpr absl::Duration kEndWaitMax = absl::Seconds(1);
 // A busy producer's next transaction stores the completion for free.
 constexpr absl::Duration kSaveCompletionAfter = absl::Seconds(1);
 constexpr absl::Duration kProducerIdPoll = absl::Milliseconds(5);
+// A full ensemble refuses a decision if it is batched with writes that add data. Its retry gets this long without them.
+constexpr absl::Duration kOnlyDecisionsFor = absl::Milliseconds(500);
+
+bool Decides(const Record& record, const Record& next) { return record.state == State::kOngoing && next.decided(); }
 
 bool OnlyAdds(const Operation& operation) {
   return operation.kind == Operation::Kind::kAdd || operation.kind == Operation::Kind::kAdmit;
@@ -97,6 +101,9 @@ void LiveId::Run() {
     (held ? waiting_ : writing_).push_back(open);
   }
   if (writing_.empty()) return record_.decided() ? void() : RunSoon(kProducerIdPoll);
+  if (shared_->clock->Monotonic() < shared_->only_decisions_until && next != record_ && next.exists() &&
+      !Decides(record_, next))
+    return OnWritten(ErrorCode::kCoordinatorNotAvailable, std::nullopt);
   if (next != record_ || unsaved_) {
     next.updated_ms = context.now_ms;
     return Write(std::move(next));
@@ -130,6 +137,8 @@ void LiveId::OnWritten(ErrorCode error, std::optional<Record> next) {
   }
   creating_ = false;
   const absl::Duration now = shared_->clock->Monotonic();
+  if (error == ErrorCode::kCoordinatorNotAvailable && next && Decides(record_, *next))
+    shared_->only_decisions_until = now + kOnlyDecisionsFor;
   if (error == ErrorCode::kNone && next) {
     if (next->number != record_.number) expires_ = now + absl::Milliseconds(next->timeout_ms);
     if (next->decided()) ++(next->state == State::kPrepareCommit ? shared_->counts.committed : shared_->counts.aborted);
@@ -173,7 +182,7 @@ void LiveId::OnTimer() {
   auto aborts = std::make_shared<bool>(false);
   auto rule = [this, aborts](const Context& context, Record* record) {
     *aborts = record->state == State::kOngoing && shared_->clock->Monotonic() >= expires_;
-    return *aborts ? ForceAbort(context, record) : ErrorCode::kNone;
+    return *aborts ? TimeOut(context, record) : ErrorCode::kNone;
   };
   auto reply = scope_.Bind([this, aborts](const Outcome& outcome) {
     if (outcome.error != ErrorCode::kNone) {

@@ -69,6 +69,7 @@ class LiveId {
     std::function<void(LiveId*)> on_unused;  // it has neither a znode nor operations, and may be destroyed
     Counts counts = {};
     Unfinished unfinished = {};
+    absl::Duration only_decisions_until = -absl::InfiniteDuration();  // monotonic
   };
 
   LiveId(Shared* shared, const slots::Tenure& tenure, std::string name);

@@ -9,6 +9,7 @@
 #include "broker/slots/slot_lookup.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/bytes.h"
+#include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::transaction {
@@ -24,7 +25,22 @@ void ReadInRange(ByteReader* in, int64_t lowest, int64_t highest, Number* out) {
   *out = static_cast<Number>(value);
 }
 
+// The user is stored as a topic without partitions, which release 0.3 skips.
+TopicId UserAsTopic(uint32_t user) {
+  TopicId topic;
+  for (size_t i = 0; i < sizeof(user); ++i) topic.bytes[i] = static_cast<uint8_t>(user >> (8 * i));
+  return topic;
+}
+
+uint32_t TopicAsUser(const TopicId& topic) {
+  uint32_t user = 0;
+  for (size_t i = 0; i < sizeof(user); ++i) user |= uint32_t{topic.bytes[i]} << (8 * i);
+  return user;
+}
+
 }  // namespace
+
+uint32_t UserOf(std::string_view principal) { return Crc32c(principal); }
 
 std::string_view StateName(State state) {
   constexpr std::array<std::string_view, 6> kNames = {"Empty",        "Ongoing",        "PrepareCommit",
@@ -49,7 +65,13 @@ std::string EncodeRecord(const Record& record) {
            static_cast<int64_t>(record.bump), static_cast<int64_t>(record.state), record.number, record.timeout_ms,
            record.start_ms, record.updated_ms})
     out.SignedVarint(number);
-  out.Varint(record.participants.partitions.size());
+  // The second copy reserves 24 bytes. A decision adds at most 23 to the producers and the timeout.
+  const size_t user_copies = record.state == State::kOngoing ? 2 : 1;
+  out.Varint(user_copies + record.participants.partitions.size());
+  for (size_t i = 0; i < user_copies; ++i) {
+    out.Blob(UserAsTopic(record.user).ToString());
+    out.Varint(0);
+  }
   for (const auto& [topic, indexes] : record.participants.partitions) {
     out.Blob(topic.ToString());
     out.Varint(indexes.size());
@@ -79,7 +101,9 @@ absl::StatusOr<Record> DecodeRecord(std::string_view data) {
   for (uint64_t topics = in.Varint(); topics > 0 && in.ok(); --topics) {
     TopicId topic;
     if (!TopicId::Parse(in.Blob(), &topic)) in.Fail();
-    for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
+    const uint64_t partitions = in.Varint();
+    if (partitions == 0) record.user = TopicAsUser(topic);
+    for (uint64_t left = partitions; left > 0 && in.ok(); --left) {
       int32_t index = 0;
       ReadInRange(&in, 0, INT32_MAX, &index);
       record.participants.partitions[topic].insert(index);

@@ -51,6 +51,7 @@ struct Record {
   int64_t start_ms = -1;
   int64_t updated_ms = 0;
   Participants participants;  // until the transaction is finished
+  uint32_t user = 0;          // UserOf the principal that initialized it last; 0: unknown
 
   bool exists() const { return producer.id >= 0; }
   bool decided() const { return state == State::kPrepareCommit || state == State::kPrepareAbort; }
@@ -62,6 +63,10 @@ struct Record {
   bool operator==(const Record&) const = default;
 };
 
+// A checksum, because eviction only has to tell users apart.
+uint32_t UserOf(std::string_view principal);
+
+// The record of an ongoing transaction is longer than any that decides it, so a full ensemble accepts the decision.
 std::string EncodeRecord(const Record& record);
 // DataLoss: malformed, or of an unknown version.
 absl::StatusOr<Record> DecodeRecord(std::string_view data);

@@ -27,6 +27,12 @@ bool WasReplacedBy(Bump bump, Producer producer, const Record& record) {
   return record.bump == bump && producer == record.previous;
 }
 
+// ForceAbort skips an epoch, and TimeOut does not.
+bool HasTimedOut(Producer producer, const Record& record) {
+  const int next_epoch = producer.epoch == kLastEpoch ? 0 : producer.epoch + 1;
+  return WasReplacedBy(Bump::kForced, producer, record) && record.producer.epoch == next_epoch;
+}
+
 bool EndedWith(bool commit, State state) {
   return commit ? state == State::kPrepareCommit || state == State::kCompleteCommit
                 : state == State::kPrepareAbort || state == State::kCompleteAbort;
@@ -108,6 +114,7 @@ ErrorCode Add(const Context& context, Producer producer, const Participants& par
 ErrorCode End(const Context& context, Producer producer, bool commit, bool raises_epoch, Record* record) {
   const ErrorCode as_retry = EndedWith(commit, record->state) ? ErrorCode::kNone : ErrorCode::kInvalidTxnState;
   if (IsUsable(context, *record) && WasReplacedBy(Bump::kOwnEnd, producer, *record)) return as_retry;
+  if (raises_epoch && !commit && IsUsable(context, *record) && HasTimedOut(producer, *record)) return ErrorCode::kNone;
   if (const ErrorCode error = CheckProducer(context, producer, *record); error != ErrorCode::kNone) return error;
   if (record->state == State::kOngoing) {
     const State decision = commit ? State::kPrepareCommit : State::kPrepareAbort;
@@ -125,9 +132,20 @@ ErrorCode End(const Context& context, Producer producer, bool commit, bool raise
   return repeated ? RaiseEpoch(context, Bump::kOwnEnd, record->state, record) : ErrorCode::kInvalidTxnState;
 }
 
-ErrorCode ForceAbort(const Context& context, Record* record) {
+ErrorCode TimeOut(const Context& context, Record* record) {
   if (record->state != State::kOngoing) return ErrorCode::kInvalidTxnState;
   return RaiseEpoch(context, Bump::kForced, State::kPrepareAbort, record);
+}
+
+// A further value of Bump would say it more plainly, but release 0.3 could not read it.
+ErrorCode ForceAbort(const Context& context, Record* record) {
+  Record next = *record;
+  ErrorCode error = TimeOut(context, &next);
+  if (error == ErrorCode::kNone) error = RaiseEpoch(context, next.bump, next.state, &next);
+  if (error != ErrorCode::kNone) return error;
+  next.previous = record->producer;
+  *record = std::move(next);
+  return ErrorCode::kNone;
 }
 
 void Complete(Record* record) {

@@ -31,7 +31,9 @@ ErrorCode Verify(const Context& context, Producer producer, const Participants& 
 ErrorCode Add(const Context& context, Producer producer, const Participants& participants, Record* record);
 // EndTxn. `raises_epoch`: it is of version 5 or later (KIP-890).
 ErrorCode End(const Context& context, Producer producer, bool commit, bool raises_epoch, Record* record);
-// Aborts an ongoing transaction without its producer's consent, and fences the producer.
+// Aborts an ongoing transaction and raises the epoch. A producer of KIP-890 learns the new one by aborting too (T7).
+ErrorCode TimeOut(const Context& context, Record* record);
+// An operator's abort, which fences every kind of producer for good.
 ErrorCode ForceAbort(const Context& context, Record* record);
 // All participants have applied the decision.
 void Complete(Record* record);

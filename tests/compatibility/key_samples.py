@@ -66,7 +66,7 @@ auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 sy
 cordoned.log.dirs=@DIR@ synod.log.dir.slow.ms=8000 synod.log.dir.stall.ms=800 synod.log.dirs.removed=AAAAAAAAAAAAAAAAAAAAAQ
 synod.log.truncated.retention.ms=86400000
 synod.features.hold.back=purged.offset transaction.max.timeout.ms=900000 transactional.id.expiration.ms=100000
-synod.max.transactional.ids=1000 transaction.abort.timed.out.transaction.cleanup.interval.ms=1000
+synod.max.transactional.ids=1000 transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 synod.transaction.refuse.late.end=true
 replica.fetch.wait.max.ms=400 replica.fetch.max.bytes=2000000 replica.fetch.response.max.bytes=20000000 synod.isr.change.interval.ms=50
 log.retention.check.interval.ms=1000 replica.high.watermark.checkpoint.interval.ms=1000 group.initial.rebalance.delay.ms=100
 group.min.session.timeout.ms=1000 group.max.session.timeout.ms=100000 group.max.size=10 offsets.retention.minutes=100

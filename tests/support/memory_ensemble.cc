@@ -77,6 +77,24 @@ WriteOutcome MemoryEnsemble::CommitAs(int64_t session, const std::vector<Write>&
   return outcome;
 }
 
+bool MemoryEnsemble::LacksRoomFor(const std::vector<Write>& writes) const {
+  const auto stores = [this](const Write& write) {
+    return write.kind != Write::Kind::kCheck && write.kind != Write::Kind::kDelete &&
+           write.path.starts_with(full_below);
+  };
+  if (full_below.empty() || std::ranges::none_of(writes, stores)) return false;
+  size_t before = 0;
+  size_t after = 0;
+  for (const Write& write : writes) {
+    if (write.kind == Write::Kind::kCheck) continue;
+    const std::optional<broker::cluster::Value> value = Get(write.path);
+    if (!value || write.make_parents || write.kind == Write::Kind::kDeleteTree) return true;
+    before += value->data.size();
+    after += write.data.size();
+  }
+  return after >= before;
+}
+
 void MemoryEnsemble::Restore(MemoryTree tree) {
   tree_ = std::move(tree);
   sessions_.clear();
@@ -145,6 +163,7 @@ void MemoryEnsemble::Client::Commit(std::vector<Write> writes, absl::AnyInvocabl
   const auto execute = [this, writes = std::move(writes)]() -> WriteOutcome {
     Random& random = ensemble_->random_;
     if (refuse_one_in != 0 && random.OneIn(refuse_one_in)) return {WriteResult::kNotDone, -1, "refused"};
+    if (ensemble_->LacksRoomFor(writes)) return {WriteResult::kNotDone, -1, "the ensemble is full"};
     if (lose_one_in != 0 && random.OneIn(lose_one_in)) {
       if (random.OneIn(2)) ensemble_->CommitAs(session_, writes);
       return {WriteResult::kMayBeDone, -1, "the answer was lost"};

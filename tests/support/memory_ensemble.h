@@ -77,9 +77,13 @@ class MemoryEnsemble {
   // For observers: the session of the last commit.
   int64_t writer() const { return writer_; }
 
+  // Unless empty, the ensemble is full (L11) for those commits of clients that write below this path.
+  std::string full_below;
+
  private:
   friend class Client;
   broker::cluster::WriteOutcome CommitAs(int64_t session, const std::vector<broker::cluster::Write>& writes);
+  bool LacksRoomFor(const std::vector<broker::cluster::Write>& writes) const;
   // Tells observers and images of what was done.
   void Announce(MemoryTree::Changes changes);
   void EndSession(int64_t session);

@@ -39,7 +39,7 @@ void InitProducerId(const cluster::ClusterImage* image, transaction::Coordinator
   if ((request.producer_id < 0) != (request.producer_epoch < 0)) return reply({ErrorCode::kInvalidRequest});
   // The controller is about to enable the feature.
   if (!cluster::IsInForce(*image, cluster::kTransactionsFeature)) return reply({ErrorCode::kCoordinatorLoadInProgress});
-  coordinator->InitProducer(*request.transactional_id, {request.producer_id, request.producer_epoch},
+  coordinator->InitProducer(*request.transactional_id, info.principal, {request.producer_id, request.producer_epoch},
                             request.transaction_timeout_ms, std::move(reply));
 }
 
@@ -101,14 +101,15 @@ void AddOffsetsToTxn(transaction::Coordinator* coordinator, const RequestInfo& i
       });
 }
 
-void EndTxn(transaction::Coordinator* coordinator, const RequestInfo& info, const protocol::EndTxnRequest& request,
-            Respond<protocol::EndTxnResponse> respond) {
+void EndTxn(const BrokerOptions* options, transaction::Coordinator* coordinator, const RequestInfo& info,
+            const protocol::EndTxnRequest& request, Respond<protocol::EndTxnResponse> respond) {
   constexpr int16_t kRaisesEpoch = 5;
   const transaction::Producer producer{request.producer_id, request.producer_epoch};
-  // Older versions do not say which transaction they end. One from a connection that the producer had replaced before
-  // this transaction is late (KAFKA-17754). Not responding closes the connection, after which a live client retries.
+  // Older versions do not say which transaction they end. One on an older connection than the transaction's first is
+  // late (KAFKA-17754), unless the client has a pool of connections. Not responding closes the connection.
+  const bool guarded = options->refuse_late_end_txn && info.version < kRaisesEpoch;
   const transaction::LiveId* id = nullptr;
-  if (info.version < kRaisesEpoch && coordinator->Find(request.transactional_id, &id) == ErrorCode::kNone &&
+  if (guarded && coordinator->Find(request.transactional_id, &id) == ErrorCode::kNone &&
       id->record().producer == producer && info.connection < id->connection())
     return;
   coordinator->EndTransaction(request.transactional_id, producer, request.committed, info.version >= kRaisesEpoch,
@@ -117,13 +118,13 @@ void EndTxn(transaction::Coordinator* coordinator, const RequestInfo& info, cons
 
 }  // namespace
 
-void ServeProducerRequests(const cluster::ClusterImage* image, transaction::Coordinator* coordinator,
-                           ProducerIds* producer_ids, Dispatch* dispatch) {
+void ServeProducerRequests(const BrokerOptions* options, const cluster::ClusterImage* image,
+                           transaction::Coordinator* coordinator, ProducerIds* producer_ids, Dispatch* dispatch) {
   dispatch->Serve<protocol::InitProducerIdRequest>({0, 5},
                                                    std::bind_front(InitProducerId, image, coordinator, producer_ids));
   dispatch->Serve<protocol::AddPartitionsToTxnRequest>({0, 5}, std::bind_front(AddPartitionsToTxn, image, coordinator));
   dispatch->Serve<protocol::AddOffsetsToTxnRequest>({0, 4}, std::bind_front(AddOffsetsToTxn, coordinator));
-  dispatch->Serve<protocol::EndTxnRequest>({0, 5}, std::bind_front(EndTxn, coordinator));
+  dispatch->Serve<protocol::EndTxnRequest>({0, 5}, std::bind_front(EndTxn, options, coordinator));
 }
 
 }  // namespace synod::broker::handlers

@@ -22,7 +22,7 @@ Transactions::Transactions(const DataParts& parts, protocol::PeerClient* peers, 
 }
 
 void Transactions::Serve(Dispatch* dispatch) {
-  ServeProducerRequests(parts_.image, &coordinator_, producer_ids_, dispatch);
+  ServeProducerRequests(parts_.options, parts_.image, &coordinator_, producer_ids_, dispatch);
   ServeOperatorRequests(parts_, &coordinator_, &partitions_, dispatch);
   dispatch->Serve<protocol::TxnOffsetCommitRequest>({0, 6},
                                                     std::bind_front(&GroupParticipant::CommitOffsets, &groups_));

@@ -54,14 +54,26 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "brokers down during a restore"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
-  for (const std::string must :
-       {"transactions committed by protocol 1", "transactions committed by protocol 2",
-        "transactions committed in two groups", "transactions aborted by their producer",
-        "transactions aborted by a successor", "transactions timed out", "aborts with writes in flight",
-        "producers fenced", "writes of fenced producers", "transactional requests repeated late",
-        "late messages between brokers", "aborted batches skipped", "committed records compacted",
-        "fetches limited by an open transaction", "unstable offsets refused", "replicas replayed",
-        "producer epochs exhausted"}) {
+  for (const std::string must : {"transactions committed by protocol 1",
+                                 "transactions committed by protocol 2",
+                                 "transactions committed in two groups",
+                                 "transactions aborted by their producer",
+                                 "transactions aborted by a successor",
+                                 "transactions timed out",
+                                 "aborts with writes in flight",
+                                 "producers fenced",
+                                 "writes of fenced producers",
+                                 "transactional requests repeated late",
+                                 "late messages between brokers",
+                                 "aborted batches skipped",
+                                 "committed records compacted",
+                                 "fetches limited by an open transaction",
+                                 "unstable offsets refused",
+                                 "replicas replayed",
+                                 "producer epochs exhausted",
+                                 "reused sequences refused",
+                                 "producers that went on after a timeout",
+                                 "full ensembles"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :

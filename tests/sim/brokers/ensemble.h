@@ -54,6 +54,8 @@ class EnsembleBelow {
   // ---- faults of the ensemble itself ----
   virtual void Disturb(Random* random) = 0;
   virtual void Heal() = 0;
+  // While it is full, it refuses to let the znodes of transactions grow (L11). False: it does not have this fault.
+  virtual bool SetFullForTransactions(bool) { return false; }
   // Something broke that must hold whatever the brokers do; empty: nothing.
   virtual std::string Violation() const { return ""; }
   // How often each fault struck, and what it led to.

@@ -97,6 +97,11 @@ void MemoryBelow::Observe(Observer observer) {
       [observer = std::move(observer)](const MemoryTree::Changes& changes, int64_t) { observer(changes); });
 }
 
+bool MemoryBelow::SetFullForTransactions(bool full) {
+  ensemble_.full_below = full ? broker::cluster::kTransactionsPath : "";
+  return true;
+}
+
 void MemoryBelow::AddCounts(RunCounts* counts) const {
   (*counts)["sessions cut off"] += cuts_;
   (*counts)["sessions expired"] += expiries_;

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "broker/protocol/headers.h"
+#include "coordinator/base/check.h"
 #include "tests/sim/brokers/tenant.h"
 
 namespace synod::sim {
@@ -16,6 +18,10 @@ Served::Served(Executor* loop, broker::handlers::Dispatch* dispatch, std::shared
                   this) {}
 
 void Served::Received(const std::string& bytes) {
+  namespace protocol = broker::protocol;
+  const auto header = protocol::ParseRequestHeader(
+      std::string_view(bytes).substr(std::min<size_t>(bytes.size(), protocol::kFrameSizeBytes)));
+  ends_transaction_ = header && header->api_key == static_cast<int16_t>(protocol::ApiKey::kEndTxn);
   input_ += bytes;
   Turn();
 }
@@ -50,6 +56,8 @@ void Served::Turn() {
   }
   if (!out.empty()) wire_->Send(1, std::move(out));
   if (connection_.finished()) {
+    // The clients have pools of connections, and could not tell this from a fault of the network.
+    SYNOD_CHECK(!ends_transaction_) << "an EndTxn was not answered (T13): " << connection_.why();
     closed_ = true;
     wire_->Close(1);
   } else if (connection_.CanContinue()) {

@@ -30,6 +30,7 @@ class Served final : public broker::frontdoor::ConnectionHost {
   std::string input_;  // what the connection does not want yet
   bool woken_ = false;
   bool closed_ = false;
+  bool ends_transaction_ = false;  // the last request is an EndTxn
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   broker::frontdoor::Connection connection_;
 };

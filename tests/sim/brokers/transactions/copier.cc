@@ -68,6 +68,13 @@ void Copier::OnRefused(Kind kind, ErrorCode error) {
     case ErrorCode::kInvalidProducerEpoch:
     case ErrorCode::kInvalidProducerIdMapping:
       expected = replaced;
+      if (kind == Kind::kAbort && attempt_->raises_epoch && HasTimedOut())
+        return truth_->Violated(application_->id + ": its producer cannot abort after a timeout (T7)");
+      break;
+    case ErrorCode::kUnknownProducerId:
+      expected = reuses_sequence_ || !application_->atomic();
+      stragglers_ = true;  // so that it gets a new epoch
+      truth_->Count("reused sequences refused", reuses_sequence_ ? 1 : 0);
       break;
     case ErrorCode::kInvalidTxnState:  // an abort may overtake the request that begins its transaction
       expected = !application_->atomic() || (kind == Kind::kAbort && !attempt_->raises_epoch);
@@ -87,6 +94,13 @@ void Copier::OnRefused(Kind kind, ErrorCode error) {
   if (kind != Kind::kInit) return Initialize();
   truth_->Count("producers fenced");
   Stop();
+}
+
+// An operator aborts only the transactions of copiers that have stopped.
+bool Copier::HasTimedOut() const {
+  const broker::transaction::Record& stored = application_->stored;
+  return stored.bump == broker::transaction::Bump::kForced && stored.previous == producer_ &&
+         !truth_->IsForgotten(producer_.id);
 }
 
 void Copier::Later(uint64_t most_ms, std::function<void()> step) {
@@ -112,7 +126,7 @@ void Copier::Initialize() {
 void Copier::Adopt(Producer producer) {
   producer_ = producer;
   sequences_.clear();
-  stragglers_ = false;
+  stragglers_ = reuses_sequence_ = false;
 }
 
 void Copier::Begin() {
@@ -124,6 +138,7 @@ void Copier::Begin() {
   attempt_->raises_epoch = implicit() && !Sometimes(10);
   if (random.OneIn(3)) attempt_->groups.emplace_back(kSharedCopyGroup);
   unfinished_ = 0;
+  last_written_.reset();
   const auto write_to = [&](Kind kind, const TopicPartition& partition) {
     Join(kind, AddPartitionRequest(application_->id, producer_, partition),
          [this, partition, batches = random.Below(3)] { Produce(partition, batches); });
@@ -158,7 +173,10 @@ void Copier::Produce(const TopicPartition& partition, uint64_t batches) {
       BatchRequest(application_->id, partition, builder.Build(), implicit()),
       [this, partition, batches, key, value](const TransactionAnswer& answer) {
         truth_->Count("transactional batches in a passing topic", partition == kPassingOutput ? 1 : 0);
-        if (partition != kPassingOutput) truth_->OnWritten(attempt_, partition, answer.offset, key, value);
+        if (partition != kPassingOutput) {
+          truth_->OnWritten(attempt_, partition, answer.offset, key, value);
+          last_written_ = partition;
+        }
         Later(Sometimes(6) ? 400 : 2, [this, partition, batches] { Produce(partition, batches - 1); });
       });
 }
@@ -182,12 +200,17 @@ void Copier::End(bool commit) {
   if (unfinished_ > 0) {
     truth_->Count("aborts with writes in flight");
     stragglers_ = true;
+  } else if (!commit && application_->protocol == Protocol::kOne && last_written_ && Sometimes(2)) {
+    // As librdkafka does with a batch that it believes was not stored (T12).
+    --sequences_[*last_written_];
+    reuses_sequence_ = true;
   }
   Ask(commit ? Kind::kCommit : Kind::kAbort, EndRequest(application_->id, producer_, commit, attempt_->raises_epoch),
       [this, commit](const TransactionAnswer& answer) {
         if (commit) position_ = attempt_->to;
         done_ = commit && mode_ == Mode::kCommitOnce;
         if (done_) return Stop();
+        truth_->Count("producers that went on after a timeout", attempt_->raises_epoch && HasTimedOut() ? 1 : 0);
         if (attempt_->raises_epoch) Adopt(answer.producer);
         const bool initialize = !attempt_->raises_epoch && (implicit() || (stragglers_ && application_->atomic()));
         Later(Sometimes(2) ? 300 : 2, [this, initialize] { initialize ? Initialize() : Begin(); });

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "tests/sim/brokers/transactions/requests.h"
@@ -39,6 +40,8 @@ class Copier {
   void Send(Kind kind, const TransactionRequest& request, const OnTransactionAnswer& then);
   void RepeatLater(Kind kind, const TransactionRequest& request);
   void OnRefused(Kind kind, broker::ErrorCode error);
+  // The coordinator has replaced this epoch because of a timeout, and nothing has happened since.
+  bool HasTimedOut() const;
   // Runs `step` after a random time, unless the phase has ended by then.
   void Later(uint64_t most_ms, std::function<void()> step);
 
@@ -64,6 +67,8 @@ class Copier {
   Mode mode_;
   Producer producer_;
   std::map<broker::TopicPartition, int32_t> sequences_;
+  std::optional<broker::TopicPartition> last_written_;  // in this attempt
+  bool reuses_sequence_ = false;                        // of an aborted batch, in this epoch
   int64_t position_ = 0;
   Attempt* attempt_ = nullptr;
   int unfinished_ = 0;       // participants of the attempt

@@ -81,6 +81,7 @@ void TransactionWorkload::TickUnderFaults() {
   for (Running& running : running_) {
     if (random_.OneIn(running.latest->stopped() ? 6 : 60)) Launch(&running);
   }
+  if (random_.OneIn(full_ ? 6 : 100)) SetFull(!full_);
   const broker::TopicPartition& output = kOutputs[random_.Below(kOutputs.size())];
   reader_.Read(output, /*again=*/random_.OneIn(2));
   if (random_.OneIn(2)) reader_.AskPosition(running_[random_.Below(running_.size())].application);
@@ -89,7 +90,14 @@ void TransactionWorkload::TickUnderFaults() {
     checker_.CheckReplica(*(*parts_.brokers)[random_.Below(parts_.brokers->size())], output, /*quiet=*/false);
 }
 
+void TransactionWorkload::SetFull(bool full) {
+  if (full == full_ || !parts_.below->SetFullForTransactions(full)) return;
+  full_ = full;
+  truth_.Count("full ensembles", full ? 1 : 0);
+}
+
 void TransactionWorkload::Calm() {
+  SetFull(false);
   parts_.network->late_one_in = 0;
   healthy_ = parts_.world->now() + kFaultsLinger;
   mode_ = Copier::Mode::kCommitOnce;
@@ -101,9 +109,10 @@ void TransactionWorkload::TickAfterFaults() {
   unsettled_ticks_ = parts_.cluster->Unsettled().empty() ? 0 : unsettled_ticks_ + 1;
   if (unsettled_ticks_ > 1) healthy_ = parts_.world->now() + kFaultsLinger;
   checker_.CheckDeadlines(healthy_, parts_.sweep_interval);
-  const bool next_mode =
-      mode_ != last_mode_ && parts_.world->now() >= healthy_ &&
-      std::all_of(running_.begin(), running_.end(), [](const Running& each) { return each.latest->done(); });
+  const bool done = std::ranges::all_of(running_, [](const Running& each) { return each.latest->done(); });
+  // The deadlines of T11 hold in a full ensemble too.
+  SetFull(done && mode_ == Copier::Mode::kAbandon);
+  const bool next_mode = mode_ != last_mode_ && parts_.world->now() >= healthy_ && done;
   if (next_mode) mode_ = last_mode_;
   for (Running& running : running_) {
     if (next_mode || (running.latest->stopped() && !running.latest->done())) Launch(&running);
@@ -130,6 +139,7 @@ std::string TransactionWorkload::WhyNotQuiet() {
 
 void TransactionWorkload::Finish() {
   finished_ = true;
+  SetFull(false);
   for (const broker::TopicPartition& output : kOutputs) {
     for (const broker::BrokerId id : parts_.cluster->states().states().at(output).isr)
       checker_.CheckReplica(*(*parts_.brokers)[static_cast<size_t>(id.value()) - 1], output, /*quiet=*/true);

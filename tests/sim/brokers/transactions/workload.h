@@ -1,5 +1,5 @@
 // The transactional part of a broker simulation: an application for each Protocol, their reader, and the checks of T1
-// to T11.
+// to T12.
 #pragma once
 
 #include <deque>
@@ -52,6 +52,7 @@ class TransactionWorkload {
   void Tick();
   void TickUnderFaults();
   void TickAfterFaults();
+  void SetFull(bool full);
 
   const Parts parts_;
   Random random_;
@@ -67,6 +68,7 @@ class TransactionWorkload {
   const Copier::Mode last_mode_;
   absl::Duration healthy_;   // from when on no fault has an effect, as far as is known
   int unsettled_ticks_ = 0;  // in a row
+  bool full_ = false;        // the ensemble, for transactions
   bool finished_ = false;
 };
 

@@ -128,7 +128,8 @@ void TransactionCluster::Deliver(int32_t broker, const std::string& frame,
                                  const std::function<void(const std::string&)>& done) {
   if (!brokers_.contains(broker)) return done("");
   brokers_[broker]->node->dispatch()->Handle(
-      std::string_view(frame).substr(protocol::kFrameSizeBytes), {.listener = "PLAINTEXT", .connection = connection},
+      std::string_view(frame).substr(protocol::kFrameSizeBytes),
+      {.listener = "PLAINTEXT", .principal = principal, .connection = connection},
       [done](const handlers::Outcome& outcome) {
         done(outcome.kind == handlers::Outcome::Kind::kSend ? outcome.text.substr(protocol::kFrameSizeBytes) : "");
       });

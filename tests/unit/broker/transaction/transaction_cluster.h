@@ -79,6 +79,7 @@ class TransactionCluster {
 
   std::string id = "tx";
   uint64_t connection = 1;
+  std::string principal = access::kAnonymous;
   // Of the requests between brokers whose steps are of this kind.
   std::optional<int8_t> hold_requests, hold_responses;
   sim::TestExecutor loop;

@@ -65,7 +65,7 @@ TEST(Transactions, TheOffsetThatWasSentLastWins) {
 
 TEST(Transactions, Kafka17754ALateEndTxnDoesNotEndTheNextTransaction) {
   for (const int16_t version : {kOld, kNew}) {
-    TransactionCluster c;
+    TransactionCluster c({.refuse_late_end_txn = version == kOld});
     Producer p = BeginOne(c);
     const protocol::EndTxnRequest late{c.id, p.id, p.epoch, true};
     c.connection = 2;
