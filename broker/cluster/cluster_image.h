@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -71,6 +72,16 @@ struct EnabledFeatures {
   int64_t mzxid = 0;     // Kafka's features epoch
 };
 
+// In a state's registrations: the replica's directory is missing (B10).
+inline constexpr std::string_view kLostLogDirId = "lost";
+
+// The end of a log, and the leader epoch of the record before it.
+struct LogPosition {
+  LeaderEpoch epoch = kNoEpoch;
+  int64_t offset = 0;
+  bool operator==(const LogPosition&) const = default;
+};
+
 // /brokers/topics/T/partitions/P/state
 struct PartitionState {
   BrokerId leader = kNoBroker;
@@ -85,6 +96,8 @@ struct PartitionState {
   int64_t history = 0;  // ClusterImage::history_of its topic when the controller wrote it; 0: not stamped (K11)
   Recovered recovered{};
   LeaderEpoch unclean_epoch = kNoEpoch;  // began with the last unclean election (B28)
+  // While one replica is in sync: its synced end when it removed the last follower (B26). Offset 0: not known.
+  LogPosition alone_at{};
   bool operator==(const PartitionState&) const = default;
 };
 

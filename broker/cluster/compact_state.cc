@@ -75,6 +75,10 @@ std::optional<PartitionState> ParseCompactState(std::string_view data) {
     }
   } while (in.Literal(","));
   if (!in.Literal("}") || (in.Literal(R"(,"history":)") && !in.Number(&state.history))) return std::nullopt;
+  if (in.Literal(R"(,"alone_epoch":)") && !(in.Identifier(&state.alone_at.epoch) && in.Literal(R"(,"alone_offset":)") &&
+                                            in.Number(&state.alone_at.offset))) {
+    return std::nullopt;
+  }
   if (!in.Literal("}") || !in.AtEnd()) return std::nullopt;
   return state;
 }

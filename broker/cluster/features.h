@@ -18,6 +18,8 @@ inline constexpr std::string_view kTransactionsFeature = "transactions";
 inline constexpr std::string_view kConsumerGroupsFeature = "consumer.groups";
 // A broker may use several log directories, and report replicas as slow or offline (B23).
 inline constexpr std::string_view kLogDirsFeature = "log.dirs";
+// A restarted broker leads only after its log was compared with the others (B26).
+inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

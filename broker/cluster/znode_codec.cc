@@ -237,6 +237,10 @@ std::string EncodePartitionState(const PartitionState& state) {
   if (state.unused) text += R"(,"unused":true)";
   if (state.unclean_epoch != kNoEpoch) absl::StrAppend(&text, R"(,"unclean_epoch":)", state.unclean_epoch.value());
   if (state.history != 0) absl::StrAppend(&text, R"(,"history":)", state.history);
+  if (state.alone_at.offset > 0) {
+    absl::StrAppend(&text, R"(,"alone_epoch":)", state.alone_at.epoch.value(), R"(,"alone_offset":)",
+                    state.alone_at.offset);
+  }
   if (state.recovered.epoch != kNoEpoch) {
     absl::StrAppend(&text, R"(,"recovery_epoch":)", state.recovered.epoch.value(), R"(,"recovered":)",
                     ToString(state.recovered.brokers));
@@ -269,6 +273,11 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
     state.unclean_epoch = LeaderEpoch(epoch);
   }
   if (Member(json, "history") != nullptr) SYNOD_RETURN_IF_ERROR(ReadNumber(json, "history", &state.history));
+  if (Member(json, "alone_offset") != nullptr) {
+    SYNOD_RETURN_IF_ERROR(ReadNumber(json, "alone_offset", &state.alone_at.offset));
+    SYNOD_RETURN_IF_ERROR(ReadNumber(json, "alone_epoch", &epoch));
+    state.alone_at.epoch = LeaderEpoch(epoch);
+  }
   if (const Parsed* recovered = Member(json, "recovered")) {
     SYNOD_RETURN_IF_ERROR(ReadIdList(*recovered, &state.recovered.brokers));
     SYNOD_RETURN_IF_ERROR(ReadNumber(json, "recovery_epoch", &epoch));

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/cluster/log_comparison.h"
+
 namespace synod::broker::controller {
 
 using cluster::BrokerInfo;
@@ -31,7 +33,7 @@ class Candidates {
     BrokerId best = stays ? now : kNoBroker;
     for (const BrokerId id : InOrder()) {
       // A leader that could stay hands over only to a broker that is in sync this very moment.
-      if (!InSync(id) || !(stays ? Unchanged(id) : SameDisk(id))) continue;
+      if (!(InSync(id) && Unchanged(id)) && (stays || !MayLeadAfterRestart(id))) continue;
       if (best == kNoBroker || Reluctance(id) < Reluctance(best)) best = id;
     }
     return best;
@@ -71,9 +73,11 @@ class Candidates {
  private:
   bool SameDisk(BrokerId id) const {
     const BrokerInfo* broker = Registered(id);
-    const auto then = state_.registrations.find(id);
-    return broker != nullptr && then != state_.registrations.end() &&
-           then->second.log_dir_id == broker->registration.log_dir_id;
+    return broker != nullptr && HasSameDisk(state_, *broker);
+  }
+  bool MayLeadAfterRestart(BrokerId id) const {
+    if (!rules_.compare_logs || !cluster::HasLogsToCompare(partition_)) return InSync(id) && SameDisk(id);
+    return Contains(rules_.current, id);
   }
   std::vector<BrokerId> WithTheAbsent(BrokerId leader) const {
     std::vector<BrokerId> members;
@@ -150,13 +154,20 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
     if (std::optional<PartitionState> anew = FirstState(partition, brokers, next.leader_epoch)) return anew;
   }
   if (next.leader != kNoBroker) {
-    next.isr = candidates.InSyncSetUnder(next.leader);
+    // From outside the set it replaces a sole member that is outdated.
+    next.isr = Contains(now.isr, next.leader) ? candidates.InSyncSetUnder(next.leader) : std::vector{next.leader};
   } else if (rules.unclean && candidates.ChooseUnclean() != kNoBroker) {
     next.leader = candidates.ChooseUnclean();
     next.isr = {next.leader};
     next.unclean_epoch = next.leader_epoch;
+    next.alone_at = {};
   } else {
     if (now.leader == kNoBroker && !rules.new_epoch) return std::nullopt;
+    // A directory that is mounted again may be an older copy, so its replica counts as restarted (B26).
+    for (auto& [id, registration] : next.registrations) {
+      if (rules.compare_logs && cluster::HasLogsToCompare(partition) && Contains(partition.offline, id))
+        registration.czxid = 0;
+    }
     return next;
   }
   if (!rules.new_epoch && next.leader == now.leader && candidates.Unchanged(now.leader) &&
@@ -189,8 +200,21 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
   if (!one_in_sync) return std::nullopt;
   ElectionRules rules;
   rules.new_epoch = !partition.removing.empty();
+  rules.compare_logs = true;  // one that stays is in sync, so no restarted broker is needed
   if (std::optional<PartitionState> next = NextState(after, brokers, rules)) after.state = std::move(next);
   return after;
+}
+
+bool HasSameDisk(const PartitionState& state, const BrokerInfo& broker) {
+  const auto then = state.registrations.find(broker.id);
+  return then != state.registrations.end() && then->second.log_dir_id == broker.registration.log_dir_id;
+}
+
+bool HasMemberWithItsDisk(const PartitionInfo& partition, const Brokers& brokers) {
+  return std::ranges::any_of(partition.state->isr, [&](BrokerId id) {
+    const BrokerInfo* const broker = HostOf(partition, brokers, id);
+    return broker != nullptr && HasSameDisk(*partition.state, *broker);
+  });
 }
 
 bool InSyncNow(const PartitionInfo& partition, const BrokerInfo& broker) {

@@ -2,8 +2,8 @@
 // next state.
 //
 // A member of the in-sync set has every acknowledged record on its disk (B6). It counts on while its registration is
-// the one in the state. Registered anew with the same log directory it may lead, under a new epoch, but has to earn its
-// membership again; with another directory it has lost everything and may not lead at all.
+// the one in the state. Registered anew with the same log directory it has to earn its membership again, and may lead,
+// under a new epoch, once its log is known to be current (B26); with another directory it may not lead at all.
 //
 // The in-sync set loses its dead here as long as two members stay. The last two are for the leader to judge
 // (replication/leadership.h), because one that is registered may be dead as well, and come back with an empty disk.
@@ -11,6 +11,7 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/ids.h"
@@ -23,6 +24,9 @@ struct ElectionRules {
   bool preferred = false;  // the first replica shall lead if it is in sync
   bool unclean = false;    // if nobody in the in-sync set can lead, another replica may: acknowledged records are lost
   bool new_epoch = false;  // even if nothing else changes: a replica that was unassigned waits for it (B21)
+  // Where there are logs to compare, a restarted broker leads only if it is among `current` (comparison_rule.h).
+  bool compare_logs = false;
+  std::vector<BrokerId> current = {};
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A
@@ -42,6 +46,11 @@ std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& p
 // new replicas are in sync yet. As in Kafka, a replica that stays is waited for only if the replication factor falls.
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
                                                          const Brokers& brokers);
+
+// Whether the state names the log directory that `broker` has now.
+bool HasSameDisk(const cluster::PartitionState& state, const cluster::BrokerInfo& broker);
+// Whether a member of the in-sync set is registered with that directory, and its replica is not offline.
+bool HasMemberWithItsDisk(const cluster::PartitionInfo& partition, const Brokers& brokers);
 
 // Whether `broker` is in the partition's in-sync set with its present registration, and its replica is not offline.
 bool InSyncNow(const cluster::PartitionInfo& partition, const cluster::BrokerInfo& broker);

@@ -6,8 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/features.h"
+#include "broker/cluster/log_comparison.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/controller/comparison_rule.h"
+#include "broker/controller/recovery_rule.h"
 #include "broker/controller/state_change.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -41,10 +45,9 @@ PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* 
       options_(options),
       events_(events),
       config_(options, image),
-      batch_size_(kMaxStates) {
-  for (const auto& [name, topic] : image_->topics()) {
-    for (size_t i = 0; i < topic.partitions.size(); ++i) Examine({name, static_cast<int32_t>(i)}, false);
-  }
+      batch_size_(kMaxStates),
+      compares_logs_(cluster::IsInForce(*image, cluster::kLogComparisonFeature)) {
+  for (const auto& [name, topic] : image_->topics()) ExamineTopic(name);
 }
 
 void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
@@ -67,11 +70,12 @@ void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
     }
   }
   // Whether an unclean election is allowed may have changed.
-  for (const std::string& name : delta.topic_configs) {
-    const cluster::TopicInfo* topic = image_->topic(name);
-    for (size_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i) {
-      Examine({name, static_cast<int32_t>(i)}, false);
-    }
+  for (const std::string& name : delta.topic_configs) ExamineTopic(name);
+  for (const std::string& name : delta.recoveries) ExamineTopic(name);
+  if ((delta.features || !delta.brokers.empty()) &&
+      compares_logs_ != cluster::IsInForce(*image_, cluster::kLogComparisonFeature)) {
+    compares_logs_ = !compares_logs_;
+    for (const auto& [name, topic] : image_->topics()) ExamineTopic(name);
   }
   if (delta.admin) {
     for (const TopicPartition& partition : image_->elections().preferred) Examine(partition, false);
@@ -91,6 +95,12 @@ bool PartitionStates::Settled(const TopicPartition& partition) const {
 void PartitionStates::Examine(const TopicPartition& partition, bool urgent) {
   (urgent ? urgent_ : queue_).insert(partition);
   PumpSoon(absl::ZeroDuration());
+}
+
+void PartitionStates::ExamineTopic(const std::string& name) {
+  const cluster::TopicInfo* topic = image_->topic(name);
+  for (size_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i)
+    Examine({name, static_cast<int32_t>(i)}, false);
 }
 
 bool PartitionStates::Held(const TopicPartition& partition) const {
@@ -115,9 +125,23 @@ std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, 
   ElectionRules rules;
   rules.preferred = preferred || asked.preferred.count(name) != 0;
   rules.new_epoch = NeedsNewEpoch(name, *partition->state);
+  rules.compare_logs = compares_logs_;
   std::optional<PartitionState> next = NextState(*partition, image_->brokers(), rules);
   if ((next.has_value() ? *next : *partition->state).leader != kNoBroker) return next;
-  rules.unclean = asked.unclean.count(name) != 0 || config_.Settings(name.topic).unclean_leader_election;
+  const bool unclean = asked.unclean.count(name) != 0 || config_.Settings(name.topic).unclean_leader_election;
+  if (compares_logs_ && cluster::HasLogsToCompare(*partition)) {
+    if (std::optional<Comparison> comparison = CompareLogs(*partition, ReportsOn(*image_, name), image_->brokers(),
+                                                           GivenUpFor(*image_, name.topic), unclean)) {
+      // Brokers report once the state has no leader.
+      if (partition->state->leader != kNoBroker || comparison->current.empty()) return next;
+      rules.current = std::move(comparison->current);
+      next = NextState(*partition, image_->brokers(), rules);
+      // A broker that was not waited for then sets aside what it must truncate (B28).
+      if (next.has_value() && comparison->unclean) next->unclean_epoch = next->leader_epoch;
+      return next;
+    }
+  }
+  rules.unclean = unclean;
   return rules.unclean ? NextState(*partition, image_->brokers(), rules) : next;
 }
 

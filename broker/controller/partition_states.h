@@ -53,6 +53,7 @@ class PartitionStates {
     std::string checked_topic;
   };
   void Examine(const TopicPartition& partition, bool urgent);
+  void ExamineTopic(const std::string& name);
   bool Held(const TopicPartition& partition) const;
   bool NeedsNewEpoch(const TopicPartition& name, const cluster::PartitionState& state) const;
   std::optional<cluster::PartitionState> Next(const TopicPartition& name, bool preferred) const;
@@ -78,6 +79,7 @@ class PartitionStates {
   size_t batch_size_;
   size_t in_flight_ = 0;
   bool pump_due_ = false;
+  bool compares_logs_;  // the feature is in force
 };
 
 }  // namespace synod::broker::controller

@@ -1,11 +1,14 @@
 #include "broker/controller/recoveries.h"
 
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/log_comparison.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/controller/comparison_rule.h"
 
 namespace synod::broker::controller {
 namespace {
@@ -26,7 +29,9 @@ Recoveries::Recoveries(Mandate* mandate, const cluster::ClusterImage* image, con
 void Recoveries::OnImage(const cluster::ImageDelta& delta) {
   for (const std::string& topic : delta.recoveries) Examine(topic);
   for (const TopicPartition& name : delta.partitions) {
-    if (!image_->trusted(name) || image_->history().statuses.contains(name.topic)) Examine(name.topic);
+    if (!image_->trusted(name) || image_->history().statuses.contains(name.topic) ||
+        cluster::AwaitsComparison(*image_, name))
+      Examine(name.topic);
   }
   if (delta.brokers.empty()) return;
   for (const auto& [name, status] : image_->history().statuses) Examine(name);
@@ -63,21 +68,6 @@ void Recoveries::Commit(const std::string& name, Step step) {
                    });
 }
 
-ReplicaReports Recoveries::ReportsOn(const TopicPartition& name) const {
-  ReplicaReports reports;
-  const int64_t since = image_->untrusted_since(name);
-  for (const auto& [id, broker] : image_->brokers()) {
-    const cluster::RecoveryReport* report = image_->history().ReportOf(name.topic, id);
-    if (report == nullptr || report->czxid != broker.registration.czxid || report->zxid < since ||
-        name.partition >= report->limit) {
-      continue;
-    }
-    const auto replica = report->partitions.find(name.partition);
-    reports[id] = replica == report->partitions.end() ? nullptr : &replica->second;
-  }
-  return reports;
-}
-
 Recoveries::Step Recoveries::Plan(const std::string& name) const {
   Step step;
   const auto known = image_->history().statuses.find(name);
@@ -86,13 +76,18 @@ Recoveries::Step Recoveries::Plan(const std::string& name) const {
   cluster::RecoveryStatus status;
   status.history = image_->history_of(name);
   status.version = before.version;
-  if (before.history == status.history) status.without = before.without;
+  status.without = GivenUpFor(*image_, name);
 
   const cluster::TopicInfo* topic = image_->topic(name);
   const bool usable = topic != nullptr && !topic->deleting && !image_->unreadable(name);
   if (usable && AddLostPartitions(name, *topic, &step)) return step;
   const std::string path = cluster::RecoveryStatusPath(name);
-  if (!usable || !Recover(name, *topic, &status, &step)) {
+  const bool recovers = usable && Recover(name, *topic, &status, &step);
+  std::vector<BrokerId> left_out;
+  const bool compares = usable && AddComparisons(name, *topic, &status, &left_out);
+  // Giving up on a broker must not outlast the waits that it ended.
+  if (!recovers) std::erase_if(status.without, [&left_out](BrokerId id) { return !Contains(left_out, id); });
+  if (!recovers && !compares) {
     if (before.version >= 0) step.writes.push_back(cluster::Write::Delete(path, before.version));
     return step;
   }
@@ -141,7 +136,7 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     if (image_->trusted(partition)) continue;
-    const ReplicaReports reports = ReportsOn(partition);
+    const ReplicaReports reports = ReportsOn(*image_, partition);
     RecoveryDecision decision =
         DecideRecovery(topic.partitions[i], reports, image_->brokers(), status->without, image_->epoch_floor());
     for (const auto& [id, reason] : decision.waits_for) status->waiting[{id, reason}].push_back(partition.partition);
@@ -186,6 +181,25 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
     step->writes.back().make_parents = !old.has_value();
   }
   return unfinished;
+}
+
+bool Recoveries::AddComparisons(const std::string& name, const cluster::TopicInfo& topic,
+                                cluster::RecoveryStatus* status, std::vector<BrokerId>* left_out) const {
+  bool waits = false;
+  for (size_t i = 0; i < topic.partitions.size(); ++i) {
+    const TopicPartition partition{name, static_cast<int32_t>(i)};
+    if (!cluster::AwaitsComparison(*image_, partition)) continue;
+    const std::optional<Comparison> comparison =
+        CompareLogs(topic.partitions[i], ReportsOn(*image_, partition), image_->brokers(), status->without,
+                    config_.Settings(name).unclean_leader_election);
+    if (!comparison.has_value()) continue;
+    for (const auto& [id, reason] : comparison->waits_for) status->waiting[{id, reason}].push_back(partition.partition);
+    for (const BrokerId id : comparison->left_out) {
+      if (!Contains(*left_out, id)) left_out->push_back(id);
+    }
+    waits = waits || !comparison->waits_for.empty();
+  }
+  return waits || !left_out->empty();
 }
 
 void Recoveries::KeepRecords(const std::string& name, const cluster::Cleanup& safer, Step* step) const {

@@ -1,5 +1,5 @@
-// Replaces untrusted partition states by the rule of recovery_rule.h, and publishes what it waits for (K12). It keeps
-// no state of its own, so a new controller continues from the image.
+// Replaces untrusted partition states by the rule of recovery_rule.h, and publishes what it waits for (K12), and what
+// comparisons of logs wait for (B26). It keeps no state of its own, so a new controller continues from the image.
 #pragma once
 
 #include <cstdint>
@@ -35,13 +35,14 @@ class Recoveries {
 
   void Examine(const std::string& topic);
   void ExamineDue();
-  // The reports that count for the partition.
-  ReplicaReports ReportsOn(const TopicPartition& name) const;
   // Registers the partitions that were added in the lost history. False: none is reported.
   bool AddLostPartitions(const std::string& name, const cluster::TopicInfo& topic, Step* step) const;
   // Returns whether a partition is still untrusted afterwards.
   bool Recover(const std::string& name, const cluster::TopicInfo& topic, cluster::RecoveryStatus* status,
                Step* step) const;
+  // Returns whether a comparison waits, or needs `status->without`. `left_out`: the brokers that it needs there.
+  bool AddComparisons(const std::string& name, const cluster::TopicInfo& topic, cluster::RecoveryStatus* status,
+                      std::vector<BrokerId>* left_out) const;
   void KeepRecords(const std::string& name, const cluster::Cleanup& safer, Step* step) const;
   Step Plan(const std::string& name) const;
   void Commit(const std::string& name, Step step);

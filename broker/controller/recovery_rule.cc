@@ -164,6 +164,27 @@ class RecoveryRule {
 
 }  // namespace
 
+ReplicaReports ReportsOn(const cluster::ClusterImage& image, const TopicPartition& name) {
+  ReplicaReports reports;
+  const int64_t since = image.untrusted_since(name);
+  for (const auto& [id, broker] : image.brokers()) {
+    const cluster::RecoveryReport* report = image.history().ReportOf(name.topic, id);
+    if (report == nullptr || report->czxid != broker.registration.czxid || report->zxid < since ||
+        name.partition >= report->limit) {
+      continue;
+    }
+    const auto replica = report->partitions.find(name.partition);
+    reports[id] = replica == report->partitions.end() ? nullptr : &replica->second;
+  }
+  return reports;
+}
+
+std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const std::string& topic) {
+  const auto status = image.history().statuses.find(topic);
+  const bool counts = status != image.history().statuses.end() && status->second.history == image.history_of(topic);
+  return counts ? status->second.without : std::vector<BrokerId>();
+}
+
 RecoveryDecision DecideRecovery(const cluster::PartitionInfo& restored, const ReplicaReports& reports,
                                 const Brokers& brokers, const std::vector<BrokerId>& without, LeaderEpoch floor) {
   return RecoveryRule(restored, reports, brokers, without).Decide(floor);

@@ -20,6 +20,11 @@ namespace synod::broker::controller {
 // By registered broker that has reported on the partition. Null: it has neither a log nor a journal entry.
 using ReplicaReports = std::map<BrokerId, const cluster::ReplicaReport*>;
 
+// The reports that count for the partition's present state.
+ReplicaReports ReportsOn(const cluster::ClusterImage& image, const TopicPartition& name);
+// The brokers that `synod topic recover --without` has named for the topic.
+std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const std::string& topic);
+
 struct RecoveryDecision {
   std::optional<cluster::PartitionInfo> partition;  // the new assignment and state; nullopt: it waits
   std::map<BrokerId, std::string> waits_for;        // with the reason

@@ -26,6 +26,7 @@ std::string LeaderName(BrokerId id) { return id == kNoBroker ? "none" : absl::St
 
 bool IsUncleanElection(const cluster::PartitionInfo& partition, const cluster::PartitionState& next) {
   if (!partition.state.has_value() || partition.state->unused || next.leader == kNoBroker) return false;
+  if (next.alone_at.offset > 0) return false;  // an unclean election clears it
   const auto before = partition.state->registrations.find(next.leader);
   return !Contains(partition.state->isr, next.leader) || before == partition.state->registrations.end() ||
          before->second.log_dir_id != next.registrations.at(next.leader).log_dir_id;
@@ -41,8 +42,18 @@ std::vector<LogEvent> DescribeStateChange(const TopicPartition& name, const clus
   const std::string detail = absl::StrCat("leader ", LeaderName(old.leader), " -> ", result);
   if (IsUncleanElection(partition, next)) return {{subject, "leader changed (unclean election)", detail, true}};
   if (old.leader == kNoBroker && next.leader == kNoBroker) return {};
+  if (next.leader != kNoBroker && !old.unused && !Contains(old.isr, next.leader)) {
+    return {{subject,
+             absl::StrCat("leader changed (the log of broker ", old.isr.front().value(),
+                          " is outdated, and records that only it had are lost)"),
+             detail, true}};
+  }
   if (old.leader == kNoBroker) return {{subject, "leader changed (an in-sync replica is available)", detail}};
   const std::string cause = CauseOfRemoval(old.leader, partition, brokers, "preferred leader election");
+  if (next.leader == kNoBroker && HasMemberWithItsDisk(partition, brokers)) {
+    return {
+        {subject, absl::StrCat("offline until the logs of its restarted replicas are compared (", cause, ")"), detail}};
+  }
   if (next.leader == kNoBroker) {
     return {{subject, absl::StrCat("offline, no in-sync replica is available (", cause, ")"), detail, true}};
   }

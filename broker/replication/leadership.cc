@@ -13,6 +13,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       state_(std::move(beginning.state)),
       assignment_(std::move(assignment)),
       epoch_start_(beginning.epoch_start),
+      epoch_before_(beginning.last_epoch),
       lag_time_max_(beginning.lag_time_max),
       began_at_(beginning.now),
       synced_offset_(beginning.synced_offset),
@@ -166,6 +167,9 @@ void Leadership::Advance() {
     if (!RegisteredNow(id, follower.czxid) || IsSlower(id)) continue;
     if (now_ - follower.caught_up_at <= lag_time_max_) offset = std::min(offset, follower.synced_offset);
   }
+  // Whatever is committed with the last follower must lie below the position that its removal records (B26).
+  if (changing_.has_value() && state_.isr.size() > 1 && changing_->alone_at.offset > 0)
+    offset = std::min(offset, changing_->alone_at.offset);
   high_watermark_ = std::max(high_watermark_, offset);
 }
 
@@ -201,6 +205,16 @@ void Leadership::DropSlow(int64_t leader_end, absl::Duration now, cluster::Parti
     std::erase(wanted->isr, id);
     wanted->registrations.erase(id);
   }
+}
+
+bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
+  if (wanted->isr.size() > 1) {
+    wanted->alone_at = {};
+  } else if (state_.isr.size() > 1 && assignment_.replicas.size() > 1 && assignment_.compares_logs) {
+    if (synced_offset_ < epoch_start_) return false;
+    wanted->alone_at = {synced_offset_ > epoch_start_ ? state_.leader_epoch : epoch_before_, synced_offset_};
+  }
+  return true;
 }
 
 bool Leadership::IsThere(BrokerId id) const {
@@ -268,6 +282,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
     wanted.isr.push_back(id);
   }
   DropSlow(leader_end, now, &wanted);
+  if (!NoteSoleMember(&wanted)) return std::nullopt;
   const bool same = wanted.isr.size() == state_.isr.size() &&
                     std::is_permutation(wanted.isr.begin(), wanted.isr.end(), state_.isr.begin());
   wanted.unused = false;

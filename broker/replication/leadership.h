@@ -28,6 +28,7 @@ struct Assignment {
   // False: this epoch is not yet in the journal on the disk, so neither high watermark nor in-sync set may move (K10).
   bool journaled = true;
   std::vector<BrokerId> slow = {};  // whose log directory is slow (B23)
+  bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
 };
 
 class Leadership {
@@ -39,6 +40,7 @@ class Leadership {
     int64_t high_watermark = 0;  // as this replica knew it before
     absl::Duration now;
     absl::Duration lag_time_max;
+    LeaderEpoch last_epoch = kNoEpoch;  // of the record before epoch_start
   };
   Leadership(BrokerId self, Beginning beginning, Assignment assignment);
 
@@ -139,6 +141,8 @@ class Leadership {
   bool IsSlower(BrokerId id) const { return Contains(assignment_.slow, id) && !Contains(assignment_.slow, self_); }
   // Removes slow replicas from `wanted`, as long as min.insync.replicas stay.
   void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
+  // Sets `alone_at` of `wanted`. False: not yet, because records that an earlier leader committed may not be synced.
+  bool NoteSoleMember(cluster::PartitionState* wanted) const;
   bool MayJoin(BrokerId id, const Follower& follower) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
   Removal ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const;
@@ -149,6 +153,7 @@ class Leadership {
   std::optional<cluster::PartitionState> changing_;  // written over state_; the outcome is not known
   Assignment assignment_;
   const int64_t epoch_start_;
+  const LeaderEpoch epoch_before_;  // of the record before epoch_start_
   const absl::Duration lag_time_max_;
   const absl::Duration began_at_;
   bool damaged_ = false;

@@ -33,8 +33,9 @@ class LostHistory {
     const LogDirectories* directories = nullptr;
     const HostedReplicas* hosted = nullptr;
     EventLog* events = nullptr;
-    // Whether every untrusted partition of the image is stopped, and every log is open or in quarantine.
-    std::function<bool()> ready_to_report;
+    // Whether every untrusted partition of the image is stopped, and, with `all_logs`, every log is open or in
+    // quarantine.
+    std::function<bool(bool all_logs)> ready_to_report;
   };
   explicit LostHistory(Parts parts);
   LostHistory(const LostHistory&) = delete;

@@ -12,12 +12,11 @@
 namespace synod::broker::replication {
 namespace {
 
-constexpr char kLostLogDirId[] = "lost";
 constexpr absl::Duration kMarkRetry = absl::Milliseconds(50);
 
 bool IsMarkedLost(const cluster::PartitionState& state, BrokerId id) {
   const auto found = state.registrations.find(id);
-  return found != state.registrations.end() && found->second.log_dir_id == kLostLogDirId;
+  return found != state.registrations.end() && found->second.log_dir_id == cluster::kLostLogDirId;
 }
 
 // The registration under which the state counts on this broker's records; null: it does not.
@@ -86,7 +85,7 @@ void LostReplicas::OnUncommitted(const TopicPartition& name) {
 void LostReplicas::WriteMark(const TopicPartition& name) {
   const cluster::PartitionInfo& info = *image_->partition(name);
   cluster::PartitionState state = info.state.value_or(cluster::PartitionState{});
-  state.registrations[options_->id] = {0, kLostLogDirId};
+  state.registrations[options_->id] = {0, std::string(cluster::kLostLogDirId)};
   if (state.leader == options_->id) state.leader = kNoBroker;
   const auto marked = [&state](BrokerId id) { return IsMarkedLost(state, id); };
   state.unused = std::all_of(info.replicas.begin(), info.replicas.end(), marked) &&

@@ -164,7 +164,8 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                             .synced_offset = own_offset(),
                                             .high_watermark = high_watermark_,
                                             .now = surroundings_->clock->Monotonic(),
-                                            .lag_time_max = surroundings_->options->replica_lag_time_max},
+                                            .lag_time_max = surroundings_->options->replica_lag_time_max,
+                                            .last_epoch = log_->last_epoch()},
                       std::move(assignment));
   if (!IsSynced()) Sync([this] { OnSynced(); });
   Notify(PartitionObserver::Change::kRole);

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "broker/cluster/features.h"
+#include "broker/cluster/log_comparison.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -28,8 +30,12 @@ void RecoveryReporter::OnImage(const cluster::ImageDelta& delta) {
   for (const TopicPartition& name : delta.partitions) {
     newest_state_zxid_ = std::max(newest_state_zxid_, image.untrusted_since(name));
     if (!IsRevoking(name)) revoked_.erase(name);
-    if (!image.trusted(name) || image.history().reports.contains(name.topic)) Examine(name.topic);
+    if (!image.trusted(name) || image.history().reports.contains(name.topic) || IsAskedToCompare(name))
+      Examine(name.topic);
   }
+  if (!delta.features && delta.brokers.empty()) return;
+  const bool compares_logs = cluster::IsInForce(image, cluster::kLogComparisonFeature);
+  if (std::exchange(compares_logs_, compares_logs) != compares_logs) ExamineAll();
 }
 
 void RecoveryReporter::ExamineAll() {
@@ -81,7 +87,8 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
   const int32_t last = std::max(static_cast<int32_t>(topic->partitions.size()) - 1,
                                 parts_.directories->journal().LastPartition(topic->id));
   for (TopicPartition partition{name, 0}; partition.partition <= last; ++partition.partition) {
-    if (parts_.image->trusted(partition)) continue;
+    const bool trusted = parts_.image->trusted(partition);
+    if (trusted && !IsAskedToCompare(partition)) continue;
     needed = true;
     if (report.partitions.size() == kPartitionsPerReport) {
       report.limit = partition.partition;
@@ -89,15 +96,35 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     }
     report.zxid = std::max(report.zxid, parts_.image->untrusted_since(partition));
     cluster::ReplicaReport replica;
-    replica.entry = parts_.directories->journal().Latest({topic->id, partition.partition});
+    if (!trusted) replica.entry = parts_.directories->journal().Latest({topic->id, partition.partition});
     parts_.describe(partition, topic->id, &replica);
+    // A log that is not open may still exist. One that is missing is marked in the state (B10).
+    if (trusted && replica.end_offset < 0) replica.damaged = true;
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }
   return needed ? std::optional(std::move(report)) : std::nullopt;
 }
 
+bool RecoveryReporter::IsAskedToCompare(const TopicPartition& name) const {
+  if (!cluster::AwaitsComparison(*parts_.image, name)) return false;
+  const cluster::PartitionInfo& info = *parts_.image->partition(name);
+  return Contains(info.state->isr, parts_.self) ||
+         (info.state->isr.size() == 1 && Contains(info.replicas, parts_.self));
+}
+
+bool RecoveryReporter::HasUntrustedPartition(const std::string& topic) const {
+  const cluster::TopicInfo* const info = parts_.image->topic(topic);
+  if (info == nullptr) return false;
+  const int32_t last = std::max(static_cast<int32_t>(info->partitions.size()) - 1,
+                                parts_.directories->journal().LastPartition(info->id));
+  for (TopicPartition partition{topic, 0}; partition.partition <= last; ++partition.partition) {
+    if (!parts_.image->trusted(partition)) return true;
+  }
+  return false;
+}
+
 void RecoveryReporter::Write() {
-  if (!parts_.ready() || parts_.image->zxid() < written_zxid_) return Schedule(kReporterRetry);
+  if (!parts_.ready(/*all_logs=*/false) || parts_.image->zxid() < written_zxid_) return Schedule(kReporterRetry);
   std::erase_if(revoked_, [this](const auto& revoked) { return !IsRevoking(revoked.first); });
   std::vector<cluster::Write> writes;
   for (const auto& [name, revocation] : revoked_) {
@@ -109,7 +136,13 @@ void RecoveryReporter::Write() {
   }
   // A topic stays due until the image shows the report that is wanted.
   size_t bytes = 0;
+  // Of an untrusted partition, a report also says that the broker has no log. A comparison must not wait for that.
+  const bool knows_all_logs = parts_.ready(/*all_logs=*/true);
   for (auto name = due_.begin(); revoked_.empty() && name != due_.end() && writes.size() < kReporterWrites;) {
+    if (!knows_all_logs && HasUntrustedPartition(*name)) {
+      ++name;
+      continue;
+    }
     const std::optional<cluster::RecoveryReport> wanted = WantedReport(*name);
     const cluster::RecoveryReport* known = parts_.image->history().ReportOf(*name, parts_.self);
     if (known == nullptr ? !wanted.has_value() : wanted == *known) {
@@ -124,6 +157,7 @@ void RecoveryReporter::Write() {
     if (!writes.empty() && bytes > cluster::Store::kMaxBytes) break;
     writes.push_back(std::move(write));
   }
+  if (writes.empty() && !due_.empty()) return Schedule(kReporterRetry);
   if (writes.empty()) return;
   busy_ = true;
   parts_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) {

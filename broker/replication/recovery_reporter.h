@@ -1,5 +1,5 @@
-// Tells the controller what this broker has of untrusted partitions, and revokes states that its journal contradicts
-// (K11).
+// Tells the controller what this broker has of partitions that are untrusted (K11) or await a comparison of their logs
+// (B26), and revokes states that its journal contradicts.
 #pragma once
 
 #include <cstdint>
@@ -31,8 +31,8 @@ class RecoveryReporter {
     const cluster::ClusterImage* image = nullptr;
     const LogDirectories* directories = nullptr;
     const Registration* registration = nullptr;
-    // Whether every untrusted partition of the image is stopped, and `describe` knows every log.
-    std::function<bool()> ready;
+    // Whether every untrusted partition of the image is stopped, and, with `all_logs`, `describe` knows every log.
+    std::function<bool(bool all_logs)> ready;
     // Fills in the log's part of a report.
     std::function<void(const TopicPartition&, const TopicId&, cluster::ReplicaReport*)> describe;
   };
@@ -59,6 +59,8 @@ class RecoveryReporter {
   void Examine(const std::string& topic);
   void Schedule(absl::Duration delay);
   std::optional<cluster::RecoveryReport> WantedReport(const std::string& name) const;
+  bool IsAskedToCompare(const TopicPartition& name) const;
+  bool HasUntrustedPartition(const std::string& topic) const;
   void Write();
 
   const Parts parts_;
@@ -67,6 +69,7 @@ class RecoveryReporter {
   int64_t newest_state_zxid_ = 0;  // of all states that images have shown; it can be ahead of an image's own zxid
   int64_t written_zxid_ = 0;
   bool busy_ = false;
+  bool compares_logs_ = false;  // the feature was in force in the last image
   TaskScope scope_;
 };
 

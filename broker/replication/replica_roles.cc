@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/topic_config.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -73,6 +74,7 @@ void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info
 
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
   Assignment assignment{.replicas = info.replicas, .slow = info.slow};
+  assignment.compares_logs = cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
   auto add = [&](BrokerId id) {
     const cluster::BrokerInfo* broker = parts_.image->broker(id);
     if (broker == nullptr || Contains(info.offline, id) ||

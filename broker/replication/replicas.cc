@@ -35,7 +35,10 @@ Replicas::Replicas(Parts parts)
               [this](const TopicPartition& name) { return hosted_.Find(name); },
               std::bind_front(&Replicas::OnSwitched, this)}),
       history_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
-                &events_, [this] { return complete_ && !closed_ && opener_.KnowsAllLogs() && !remover_.postponed(); }}),
+                &events_,
+                [this](bool all_logs) {
+                  return complete_ && !closed_ && (!all_logs || (opener_.KnowsAllLogs() && !remover_.postponed()));
+                }}),
       remover_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
                 &offline_, &history_}),
       lost_(parts_.options, parts_.store, parts_.image, parts_.loop,

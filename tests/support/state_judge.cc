@@ -85,6 +85,8 @@ void StateJudge::SeeElection(const std::string& what, const PartitionState& befo
     begun_anew_ += Contains(before.isr, now.leader) ? 0 : 1;
     return;
   }
+  // An outdated sole member may be replaced (B26). Whoever knows the logs judges that.
+  if (before.leader == kNoBroker && before.alone_at.offset > 0 && now.isr.size() == 1 && now.isr != before.isr) return;
   for (const BrokerId id : now.isr) {
     const std::string who = absl::StrCat(what, ": ", id.value());
     Expect(Contains(before.isr, id), who + " was not in sync");
@@ -94,7 +96,8 @@ void StateJudge::SeeElection(const std::string& what, const PartitionState& befo
     if (id == now.leader) {
       Expect(present.log_dir_id == then->second.log_dir_id, who + " leads with a wiped disk");
     } else {
-      Expect(present == then->second, who + " did not earn its place");
+      const bool doubted = now.leader == kNoBroker && present == Registration{0, then->second.log_dir_id};  // B26
+      Expect(present == then->second || doubted, who + " did not earn its place");
     }
   }
 }

@@ -23,7 +23,7 @@ std::string UnknownAssignment(const ClusterLayout& layout, const PlacementGoal& 
   }
   for (const std::string& topic : layout.recovering_topics) {
     if (!goal.Covers(topic)) continue;
-    return absl::StrCat("topic ", topic, " is being recovered after a restore, so its replicas are not known yet; ",
+    return absl::StrCat("topic ", topic, " is being recovered, so its replicas cannot move yet; ",
                         "`synod topic recover` shows what it waits for");
   }
   return "";

@@ -1,4 +1,4 @@
-// topic recover: shows which brokers the partitions wait for after a restore, and gives up on some of them (K12).
+// topic recover: shows which brokers the partitions wait for, and gives up on some of them (K12, B26).
 #include <memory>
 #include <ostream>
 #include <set>
@@ -131,8 +131,8 @@ int RecoverTopics(Environment& env, const RecoverOptions& o) {
 
 void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run) {
   auto o = std::make_shared<RecoverOptions>();
-  CLI::App* verb = topic.add_subcommand(
-      "recover", "List the partitions that wait for a broker after a restore, or recover them without it");
+  CLI::App* verb =
+      topic.add_subcommand("recover", "List the partitions that wait for a broker's log, or recover them without it");
   verb->add_option("TOPIC", o->name, "Name of the topic; default: all topics");
   verb->add_option("--without", o->without, "Stop waiting for this broker; records that only it has are lost")
       ->type_name("BROKER")

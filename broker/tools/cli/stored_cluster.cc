@@ -9,6 +9,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
@@ -256,6 +257,16 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
     info.state = layout::DecodePartitionState(results[i++].data.value_or(""), 0).value_or(layout::PartitionState());
     cluster.health.AddPartition(name.topic, info.state->leader.value(), broker::Numbers(info.replicas),
                                 broker::Numbers(info.state->isr), broker::Numbers(info.adding));
+  }
+  if (cluster.health.without_leader == 0) return cluster;
+  SYNOD_ASSIGN_OR_RETURN(const auto recoveries,
+                         Children(root + std::string(layout::kRecoveryStatusesPath), /*with_data=*/true));
+  for (const client::ListEntry& topic : recoveries) {
+    const auto status = layout::DecodeRecoveryStatus(topic.data.value_or("")).value_or(layout::RecoveryStatus());
+    for (const auto& [cause, partitions] : status.waiting) {
+      if (partitions.empty()) continue;
+      cluster.health.waits.insert({cause.first.value(), {absl::StrCat(topic.name, "-", partitions[0]), cause.second}});
+    }
   }
   return cluster;
 }

@@ -40,6 +40,20 @@ std::string LeaderAdvice(const ClusterHealth& cluster) {
                       "docs/troubleshooting.md#replacing-a-broker; after a restore, run `synod topic recover`.");
 }
 
+void AddRecoveryWaits(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  if (cluster.waits.empty() || cluster.without_leader == 0 || cluster.online.empty()) return;
+  std::set<int32_t> offline = cluster.awaited;
+  for (const auto& [id, wait] : cluster.waits) {
+    absl::StrAppend(&verdict->summary, " ", Printable(wait.partition), " waits for broker ", id, ", which ",
+                    Printable(wait.reason), ".");
+    if (!cluster.online.contains(id)) offline.insert(id);
+  }
+  verdict->advice = absl::StrCat(offline.empty() ? "" : StartAdvice(offline) + " ",
+                                 "`synod topic recover` lists what waits; if a broker's log is gone for good, add "
+                                 "`--without ",
+                                 cluster.waits.begin()->first, "`.", kSeeOffline);
+}
+
 HealthVerdict HealthyVerdict(const ClusterHealth& cluster) {
   const size_t online = cluster.online.size();
   HealthVerdict verdict{
@@ -168,6 +182,7 @@ std::set<int32_t> ClusterHealth::Stopped() const {
 
 HealthVerdict ClusterHealth::Assess() const {
   HealthVerdict verdict = AssessReplicas();
+  AddRecoveryWaits(*this, &verdict);
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);

@@ -55,6 +55,12 @@ struct ClusterHealth {
   bool has_controller = true;
   bool has_cluster_id = true;
   BrokerConditions conditions;
+  // A partition without a leader whose recovery, or comparison of logs, waits for a broker.
+  struct Wait {
+    std::string partition;
+    std::string reason;  // completes "broker N, which ..."
+  };
+  std::map<int32_t, Wait> waits;  // by broker, its first
 
   // Counted by AddPartition.
   std::map<int32_t, Duties> duties;

@@ -103,6 +103,7 @@ class Cluster {
       faults_.AddRestores(restores_.get());
     }
     broker::BrokerOptions common = Options(&random_);
+    if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
     // On both kinds of ensemble, and without restores, which take acknowledged ACLs back.
     common.authorizer = options.seed % 16 == 6 || options.seed % 16 == 7;
     common.super_users = {broker::access::kAnonymous};

@@ -90,6 +90,9 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
     EXPECT_GT(total[must], 0u) << must;
   }
   if (seeds < 100) return;
+  for (const std::string must : {"outdated brokers", "outdated directories", "sole in-sync replicas rolled back"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   for (const std::string must :
        {"lost directories", "wiped disks", "damaged logs", "truncations of committed records", "replaced directories",
         "crashes during a move", "stored commits retried", "aborts by an operator", "transactional ids expired",

@@ -67,7 +67,10 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
     if (path.kind != ImagePath::Kind::kPartitionState || !change.data.has_value()) continue;
     const TopicPartition partition{path.name, path.number};
     // Nothing can be lost of a partition that begins with a broker whose registration outlives its disk.
-    if (AcknowledgedEnd(partition) > 0 && !IsHeld(partition, states_.states().at(partition), 0))
+    const StateJudge::PartitionState& state = states_.states().at(partition);
+    // An outdated sole member stays in the set until the logs were compared (B26).
+    if (state.leader == kNoBroker && IsHeldOutside(partition, state, AcknowledgedEnd(partition))) continue;
+    if (AcknowledgedEnd(partition) > 0 && !IsHeld(partition, state, 0))
       Violated(absl::StrCat(partition.ToString(), ": nobody in the in-sync set has all that was acknowledged, up to ",
                             records_->acknowledged_end(partition), ": ", *change.data, HeldText(partition)));
   }
@@ -162,6 +165,34 @@ bool ClusterJudge::IsHeld(const TopicPartition& partition, const StateJudge::Par
     if (broker(id).log_dir_id() != registration->second.log_dir_id) return false;
     return end == 0 || broker(id).HeldEnd(topic->id, partition.partition) >= end;
   });
+}
+
+// The state of a sole member covers `end`, and another replica has that much.
+bool ClusterJudge::IsHeldOutside(const TopicPartition& partition, const StateJudge::PartitionState& state,
+                                 int64_t end) const {
+  const Topic* const topic = TopicOf(partition);
+  if (topic == nullptr || state.isr.size() != 1 || end > state.alone_at.offset) return false;
+  return std::ranges::any_of(topic->replicas[static_cast<size_t>(partition.partition)], [&](BrokerId id) {
+    return id != state.isr.front() && broker(id).HeldEnd(topic->id, partition.partition) >= end;
+  });
+}
+
+std::optional<size_t> ClusterJudge::SurvivesRollback(
+    int id, const std::function<bool(const broker::TopicId&, int32_t)>& keeps) const {
+  if (states_.unrecovered() > 0) return std::nullopt;
+  size_t alone = 0;
+  for (const auto& [partition, state] : states_.states()) {
+    if (IsHeld(partition, state, id)) continue;
+    const Topic& topic = *TopicOf(partition);
+    if (state.isr != std::vector{BrokerId(id)} || !keeps(topic.id, partition.partition)) return std::nullopt;
+    // With two replicas min.insync.replicas is 1, so all that it has may be committed.
+    const bool commits_alone = topic.moving || topic.replicas[static_cast<size_t>(partition.partition)].size() < 3;
+    const int64_t committed =
+        commits_alone ? broker(BrokerId(id)).HeldEnd(topic.id, partition.partition) : AcknowledgedEnd(partition);
+    if (committed > 0 && !IsHeldOutside(partition, state, committed)) return std::nullopt;
+    ++alone;
+  }
+  return alone;
 }
 
 std::string ClusterJudge::HeldText(const TopicPartition& partition) const {

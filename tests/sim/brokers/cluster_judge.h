@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,6 +28,10 @@ class ClusterJudge {
   // The ensemble lists somebody as in sync who has, on his disk, all that was acknowledged. A broker that is out of the
   // running (`without`) does not count. Every partition whose topic stays.
   bool EverythingIsHeld(int without = 0);
+  // Whether B26 promises that nothing is lost, and no operator is needed, if this broker's logs become older and it
+  // keeps only the replicas that `keeps` names. If so, the number of partitions in which only it is in sync.
+  std::optional<size_t> SurvivesRollback(int id,
+                                         const std::function<bool(const broker::TopicId&, int32_t)>& keeps) const;
   // The ensemble was restored and has these nodes.
   void OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes);
   // A client was told that this offset is committed.
@@ -63,6 +69,7 @@ class ClusterJudge {
   void SeeOffset(const broker::cluster::ZnodeChange& change);
   int64_t AcknowledgedEnd(const TopicPartition& partition) const;
   bool IsHeld(const TopicPartition& partition, const StateJudge::PartitionState& state, int without) const;
+  bool IsHeldOutside(const TopicPartition& partition, const StateJudge::PartitionState& state, int64_t end) const;
   std::string HeldText(const TopicPartition& partition) const;
   void JudgePartition(const TopicPartition& partition, const StateJudge::PartitionState& state);
   const Topic* TopicOf(const TopicPartition& partition) const;

@@ -33,6 +33,7 @@ void BrokerFaults::Next(int number) {
 }
 
 void BrokerFaults::Strike() {
+  if (outdates_ && (imaged_ == nullptr || random_.OneIn(3))) OutdateDisks();
   for (uint64_t n = mix_ == Mix::kNoDirectories ? 0 : random_.Between(1, 2); n > 0; --n) StrikeDirectory();
   if (mix_ == Mix::kMostlyDirectories && !random_.OneIn(4)) return random_.OneIn(6) ? SpoilDisk() : void();
   SimBroker& broker = Any();

@@ -1,12 +1,14 @@
-// What strikes the brokers of a simulation: crashes, pauses, partitions, slow, full, damaged and lost disks, a lack of
-// descriptors, and whatever the ensemble below has in store.
+// What strikes the brokers of a simulation: crashes, pauses, partitions, slow, full, damaged, outdated and lost disks,
+// a lack of descriptors, and whatever the ensemble below has in store.
 #pragma once
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "tests/sim/brokers/cluster_judge.h"
 #include "tests/sim/brokers/ensemble.h"
+#include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/restores.h"
 #include "tests/sim/brokers/sim_broker.h"
 #include "tests/sim/brokers/wire.h"
@@ -50,6 +52,10 @@ class BrokerFaults {
   void FailOnce(SimBroker& broker, SimVolume& volume);
   void MoveReplicas(SimBroker& broker, SimVolume& target);
   void Maintain(SimBroker& broker);
+  // outdated_disks.cc
+  void OutdateDisks();
+  void TakeImages();
+  void RollBack(SimBroker& broker);
 
   SimVolume& AnyVolume(SimBroker& broker) { return *broker.volumes()[random_.Below(broker.volumes().size())]; }
   void StartLater(SimBroker& broker, uint64_t most_ms);
@@ -70,6 +76,11 @@ class BrokerFaults {
   enum class Mix : uint8_t { kNoDirectories, kBoth, kMostlyDirectories };
   const Mix mix_ = static_cast<Mix>(random_.Below(5) / 2);
   SimBroker* fragile_ = nullptr;  // lost something, and not everybody is in sync again
+  // Only one broker may be fragile, so outdated disks have their own seeds, and do not crowd out the other losses.
+  const bool outdates_ = random_.OneIn(3);
+  SimBroker* imaged_ = nullptr;
+  std::string imaged_id_;            // its log directory id then
+  std::vector<VolumeImage> images_;  // one for each of its directories
   Restores* restores_ = nullptr;
   bool ended_ = false;
 };

@@ -16,6 +16,7 @@
 #include "broker/node/node.h"
 #include "tests/sim/brokers/calls.h"
 #include "tests/sim/brokers/ensemble.h"
+#include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/record_truth.h"
 #include "tests/sim/brokers/served.h"
 #include "tests/sim/brokers/sim_volume.h"
@@ -71,6 +72,8 @@ class SimBroker {
   void Heal(SimVolume& volume);
   // One of several directories is replaced by an empty one; the storage id stays. REQUIRES crashed.
   void Replace(SimVolume& volume);
+  // The same by an earlier image of it (outdated_disks.cc).
+  void RollBack(SimVolume& volume, const VolumeImage& image);
   // False: refused, or the replica is there already.
   bool Move(const broker::TopicPartition& partition, const SimVolume& target);
   // No directory is offline or has a fault.

@@ -67,7 +67,8 @@ void SmallCluster::Register(int id) {
   info.registration.log_dir_id = self.log_dir_id;
   info.endpoints = {{"PLAINTEXT", "host", 9092}};
   info.leaving = self.leaving;
-  info.features = cluster::SupportedFeatures();
+  // These brokers have no logs to report.
+  info.features = cluster::SupportedFeatures({std::string(cluster::kLogComparisonFeature)});
   const std::string path = cluster::BrokerPath(BrokerId(id));
   std::vector<Write> writes = {Write::DeleteTree(path), Write::Create(path, cluster::EncodeBroker(info, 0))};
   writes.back().ephemeral = true;

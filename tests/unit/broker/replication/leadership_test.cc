@@ -66,6 +66,22 @@ TEST_F(LeadershipTest, RemovalOfAFollowerThatNeverReachedTheEndNamesNoTime) {
             "; it is at offset 100 of 110 and has not reached the end of the log in this leader epoch");
 }
 
+TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItWasCountedFor) {
+  assignment_.compares_logs = true;
+  assignment_.leaving = {kN};
+  Leadership leadership = Lead({kLeader, kN});
+  leadership.OnSynced(110);
+  const std::optional<cluster::PartitionState> alone = leadership.BeginChange(110, At(1));
+  ASSERT_EQ(Isr(alone), Ids{kLeader});
+  EXPECT_EQ(alone->alone_at, (cluster::LogPosition{LeaderEpoch(5), 110}));
+  leadership.OnSynced(120);
+  Fetch(&leadership, kN, 120, 120);
+  EXPECT_EQ(leadership.high_watermark(), 110);
+  leadership.OnChangeDone(7, 8);
+  Fetch(&leadership, kK, 120, 120);
+  EXPECT_EQ(leadership.BeginChange(120, At(2))->alone_at, cluster::LogPosition());
+}
+
 TEST_F(LeadershipTest, B3FirstRecordOfAPartitionBegunAloneWaitsUntilTheStateSaysSo) {
   assignment_.min_insync_replicas = 1;
   Leadership leadership = Lead({kLeader}, 0, 0);

@@ -1,0 +1,167 @@
+#include "broker/controller/comparison_rule.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/cluster/znode_codec.h"
+#include "broker/controller/election.h"
+#include "broker/controller/state_change.h"
+
+namespace synod::broker::controller {
+namespace {
+
+// Brokers 1 to 3 were in sync, and all have stopped.
+class ComparisonRuleTest : public ::testing::Test {
+ protected:
+  ComparisonRuleTest() {
+    partition_.replicas = {BrokerId(1), BrokerId(2), BrokerId(3)};
+    state().isr = partition_.replicas;
+    state().leader_epoch = LeaderEpoch(9);
+    for (const BrokerId id : partition_.replicas) state().registrations[id] = {id.value(), "disk"};
+  }
+  cluster::PartitionState& state() { return *partition_.state; }
+  void LeaveAlone(int32_t id, int32_t epoch, int64_t offset) {
+    state().isr = {BrokerId(id)};
+    std::erase_if(state().registrations, [id](const auto& member) { return member.first != BrokerId(id); });
+    state().alone_at = {LeaderEpoch(epoch), offset};
+  }
+  void Register(int32_t id, const char* disk = "disk") {
+    brokers_[BrokerId(id)].id = BrokerId(id);
+    brokers_[BrokerId(id)].registration = {100 + id, disk};
+  }
+  void Return(int32_t id, int32_t epoch, int64_t end, bool damaged = false) {
+    Register(id);
+    reports_[BrokerId(id)] = &(logs_[id] = {{}, LeaderEpoch(epoch), end, damaged});
+  }
+  // The brokers that may lead, or those that are waited for.
+  std::string Outcome(const std::vector<BrokerId>& without = {}, bool unclean = false) {
+    const std::optional<Comparison> comparison = CompareLogs(partition_, reports_, brokers_, without, unclean);
+    if (!comparison.has_value()) return "no member";
+    std::string text = comparison->current.empty() ? "" : ToString(comparison->current);
+    for (const auto& [id, reason] : comparison->waits_for) text += std::to_string(id.value()) + " " + reason + ";";
+    return text;
+  }
+  std::optional<cluster::PartitionState> Elect(std::vector<BrokerId> current = {}) {
+    return NextState(partition_, brokers_, {.compare_logs = true, .current = std::move(current)});
+  }
+
+  cluster::PartitionInfo partition_{.replicas = {}, .adding = {}, .removing = {}, .state = cluster::PartitionState()};
+  Brokers brokers_;
+  std::map<int32_t, cluster::ReplicaReport> logs_;
+  ReplicaReports reports_;
+};
+
+TEST_F(ComparisonRuleTest, B26OneRestartedMemberWaitsAndTwoNeedNoThird) {
+  EXPECT_EQ(Outcome(), "no member");
+  Return(1, 5, 40);
+  EXPECT_EQ(Outcome(), "2 is offline;3 is offline;");
+  EXPECT_EQ(Elect(), std::nullopt);
+  Register(3);
+  EXPECT_EQ(Outcome(), "2 is offline;3 has not reported;");
+  Return(3, 5, 60);
+  EXPECT_EQ(Outcome(), "[3]");
+  EXPECT_EQ(Elect({BrokerId(3)})->leader, BrokerId(3));
+  Register(2);
+  EXPECT_EQ(Outcome(), "2 has not reported;");
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "[2,3]");
+}
+
+TEST_F(ComparisonRuleTest, B26TheLaterEpochWinsUnlessALogHasNoRecordsLeft) {
+  Return(1, 4, 90);
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "[2]");
+  Return(1, -1, 90);
+  EXPECT_EQ(Outcome(), "[1]");
+}
+
+TEST_F(ComparisonRuleTest, B26DamagedUnreadableAndWipedLogsProveNothing) {
+  Return(1, 5, 40);
+  Return(2, 5, 40, /*damaged=*/true);
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  Return(2, -1, -1, /*damaged=*/true);
+  EXPECT_EQ(Outcome(), "2 cannot read its log;3 is offline;");
+  Register(2, "new disk");
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  state().registrations[BrokerId(3)] = {0, std::string(cluster::kLostLogDirId)};
+  EXPECT_EQ(Outcome(), "[1]");
+}
+
+TEST_F(ComparisonRuleTest, B26TheOperatorOrAnUncleanElectionEndsTheWait) {
+  Return(1, 5, 40);
+  EXPECT_EQ(Outcome({BrokerId(2)}), "3 is offline;");
+  EXPECT_EQ(Outcome({BrokerId(2), BrokerId(3)}), "[1]");
+  EXPECT_EQ(Outcome({}, /*unclean=*/true), "[1]");
+  EXPECT_TRUE(CompareLogs(partition_, reports_, brokers_, {BrokerId(2), BrokerId(3)}, false)->unclean);
+  Return(2, 5, 40);
+  EXPECT_FALSE(CompareLogs(partition_, reports_, brokers_, {}, false)->unclean);
+}
+
+TEST_F(ComparisonRuleTest, B26AMemberThatStayedRegisteredLeadsAtOnceEvenIfItIsLeaving) {
+  Register(1);
+  Register(3);
+  brokers_[BrokerId(3)].registration = state().registrations[BrokerId(3)];
+  brokers_[BrokerId(3)].leaving = true;
+  EXPECT_EQ(Elect()->leader, BrokerId(3));
+}
+
+TEST_F(ComparisonRuleTest, B26AReplicaWhoseDirectoryWasOfflineCountsAsRestarted) {
+  Register(1);
+  state().registrations[BrokerId(1)] = brokers_[BrokerId(1)].registration;
+  state().leader = BrokerId(1);
+  partition_.offline = {BrokerId(1)};
+  state() = *Elect();
+  partition_.offline = {};
+  EXPECT_EQ(Elect(), std::nullopt);
+  EXPECT_EQ(Elect({BrokerId(1)})->leader, BrokerId(1));
+}
+
+TEST_F(ComparisonRuleTest, B26ASoleMemberNeedsNobodyIfItsLogReachesWhereItWasLeftAlone) {
+  LeaveAlone(1, 5, 60);
+  Return(1, 5, 60);
+  EXPECT_EQ(Outcome(), "[1]");
+  Return(1, 4, 70);
+  EXPECT_EQ(Outcome(), "2 is offline;3 is offline;");
+}
+
+TEST_F(ComparisonRuleTest, B26AnOutdatedSoleMemberIsReplaced) {
+  LeaveAlone(1, 5, 60);
+  Return(1, 5, 40);
+  Return(2, 5, 50);
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  EXPECT_EQ(Outcome({BrokerId(3)}), "[2]");
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "[2]");
+  const cluster::PartitionState next = *Elect({BrokerId(2)});
+  EXPECT_THAT(next.isr, ::testing::ElementsAre(BrokerId(2)));
+  EXPECT_FALSE(IsUncleanElection(partition_, next));
+  EXPECT_THAT(DescribeStateChange({"t", 0}, partition_, next, brokers_).at(0).kind,
+              ::testing::HasSubstr("the log of broker 1 is outdated"));
+}
+
+TEST_F(ComparisonRuleTest, B26ASoleReplicaLeadsAtOnce) {
+  LeaveAlone(1, 5, 60);
+  partition_.replicas = {BrokerId(1)};
+  Register(1);
+  EXPECT_EQ(Elect()->leader, BrokerId(1));
+}
+
+TEST_F(ComparisonRuleTest, ThePositionOfASoleMemberIsStored) {
+  for (const int32_t epoch : {-1, 5}) {
+    for (const BrokerId leader : {kNoBroker, BrokerId(1)}) {
+      LeaveAlone(1, epoch, int64_t{1} << 40);
+      state().leader = leader;
+      EXPECT_EQ(*cluster::DecodePartitionState(cluster::EncodePartitionState(state()), 0), state());
+    }
+  }
+}
+
+}  // namespace
+}  // namespace synod::broker::controller
