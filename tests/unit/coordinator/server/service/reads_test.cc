@@ -71,8 +71,8 @@ TEST(MemoryLimitRead, IsAnsweredBelowAnyChrootUnlessAZnodeIsThere) {
   ASSERT_THAT(door.replies, SizeIs(4));
   EXPECT_EQ(door.replies[0].data, "4096");
   EXPECT_EQ(door.replies[1].data, "stored");
-  EXPECT_EQ(door.replies[2].error, tree::Error::kNoNode);
-  EXPECT_EQ(door.replies[3].error, tree::Error::kNoNode);
+  EXPECT_EQ(door.replies[2].error, ToErrorCode(tree::Error::kNoNode));
+  EXPECT_EQ(door.replies[3].error, ToErrorCode(tree::Error::kNoNode));
 }
 
 TEST_F(Reads, PagesHaveADefaultAndAMaximum) {
