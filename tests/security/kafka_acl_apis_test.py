@@ -332,8 +332,22 @@ def test_denials_and_changes_are_audited(site):
                     ("CreateAcls", *invoked), ("CreateAcls", "success", *acl), ("DeleteAcls", *invoked), ("DeleteAcls", "success", *acl)])
 
 
+def test_the_largest_users_new_groups_are_refused_first(site):
+    (broker,) = start(site, {"synod.max.groups.bytes": 5000})
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "t")
+    grant(admin, "Allow alice Read Topic t", "Allow alice Read Group *")
+
+    def commit(client, group):
+        wait_for_coordinator(admin, group)
+        return errors(client.ask("OffsetCommit", 9, group_id=group, topics=[{"name": "t", "partitions": [{"committed_offset": 5}]}]))
+    results = [commit(alice, f"run-{run}") for run in range(20)]
+    equal((results[0], results[-1]), (set(), {44}), "POLICY_VIOLATION, once the budget is used")
+    equal(commit(admin, "orders"), set(), "another user's new group")
+
+
 if __name__ == "__main__":
     sys.exit(main("kafka_acl_apis", [
         test_every_api_needs_its_permissions, test_answers_are_filtered, test_cve_2018_17196_crafted_batches_need_the_transactional_id,
         test_a_waiting_fetch_ends_with_the_revocation, test_cve_2018_1288_only_brokers_fetch_as_followers,
-        test_transactions_are_filtered, test_denials_and_changes_are_audited]))
+        test_transactions_are_filtered, test_denials_and_changes_are_audited, test_the_largest_users_new_groups_are_refused_first]))

@@ -71,6 +71,7 @@ void GroupOffsets::Commit(const RequestInfo& info, protocol::OffsetCommitRequest
   const int32_t generation = request.generation_id_or_member_epoch;
   group::Commit asked = ToCommit(std::move(request), generation, info.version >= kOffsetsByTopicId);
   asked.knows_member_epochs = info.version >= 9;
+  asked.principal = info.principal;
   coordinator_->CommitOffsets(std::move(asked), [respond = std::move(respond)](const group::Commit& commit) mutable {
     respond(CommitResponse<protocol::OffsetCommitResponse>(commit));
   });

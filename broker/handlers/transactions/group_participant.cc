@@ -41,13 +41,15 @@ void GroupParticipant::CommitOffsets(const RequestInfo& info, const protocol::Tx
                                      Respond<protocol::TxnOffsetCommitResponse> respond) {
   constexpr int16_t kAddsGroup = 5;
   constexpr int16_t kHasTopicIds = 6;
+  group::Commit commit = ToCommit(request, request.generation_id, info.version >= kHasTopicIds);
+  commit.principal = info.principal;
   Stage(std::make_shared<OpenCommit>(
       OpenCommit{{.kind = info.version >= kAddsGroup ? transaction::kAddStep : transaction::kVerifyStep,
                   .transactional_id = request.transactional_id,
                   .producer_id = request.producer_id,
                   .producer_epoch = request.producer_epoch,
                   .group_id = request.group_id},
-                 ToCommit(request, request.generation_id, info.version >= kHasTopicIds),
+                 std::move(commit),
                  parts_.clock->Monotonic() + transaction::kHoldMax,
                  std::move(respond)}));
 }
