@@ -29,6 +29,7 @@ class TruncatedRecordsTest : public ::testing::Test {
     brokers_.UseRealElections(/*unclean=*/true);
     brokers_.CreateTopic("t", {1, 2});
     ASSERT_TRUE(AllInSync());
+    brokers_.Run(absl::Milliseconds(50));
     Write(9);  // three segments
   }
   bool AllInSync() {
@@ -135,12 +136,13 @@ TEST_F(TruncatedRecordsTest, B28TheCopyExpiresAlsoAcrossARestart) {
 }
 
 TEST_F(TruncatedRecordsTest, B28AnOrdinaryFailoverSetsNothingAside) {
-  brokers_.Crash(2);
+  brokers_.at(2).syncs.Hold();
   brokers_.SetControllerAway(true);
   brokers_.Send("not committed");
   brokers_.Run(absl::Milliseconds(10));
   ASSERT_EQ(brokers_.Log(1).size(), 10u);
   brokers_.Crash(1);
+  brokers_.Crash(2);
   brokers_.Start(2);
   brokers_.SetControllerAway(false);
   ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->leader == BrokerId(2); }));
