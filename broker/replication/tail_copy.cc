@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
+#include "broker/model/disk_reserve.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -16,6 +17,15 @@ constexpr size_t kTailBytesAtOnce = 1 << 20;
 // The syncs of producers wait behind this much at most.
 constexpr size_t kTailUnsyncedBytesMax = 8 << 20;
 constexpr absl::Duration kTailCopyRetry = absl::Seconds(1);
+
+// A copy must not fill the disk, which would stop every partition on it.
+absl::Status CheckRoomForTail(const log::DiskSpace& space, size_t bytes) {
+  const int64_t room =
+      RoomForMoves(static_cast<int64_t>(space.free_bytes()), static_cast<int64_t>(space.total_bytes()));
+  if (!space.full() && (space.total_bytes() == 0 || static_cast<int64_t>(bytes) <= room)) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the disk has no room for ", bytes, " bytes; see \"Truncated records\" in docs/runbooks.md"));
+}
 
 }  // namespace
 
@@ -68,6 +78,9 @@ void TailCopy::Begin() {
   if (!directory_.responsive()) return RetryLater(absl::UnavailableError("the disk is busy"), &TailCopy::Begin);
   if (const absl::Status mounted = directory_.CheckMounted(); !mounted.ok())
     return RetryLater(mounted, &TailCopy::Begin);
+  const absl::Status room =
+      CheckRoomForTail(*directory_.log_files()->space(), partition_.log()->ReadableBytes(from_, end_));
+  if (!room.ok()) return RetryLater(room, &TailCopy::Begin);
   target_ = std::make_shared<Target>();
   target_->files = directory_.volume().files;
   target_->entry = directory_.quarantine()->PlanTruncated(partition_.name());
@@ -78,8 +91,11 @@ void TailCopy::Begin() {
 
 void TailCopy::CopyNext() {
   log::PartitionLog& source = *partition_.log();
-  if (directory_.log_files()->space()->full())
-    return RetryLater(absl::ResourceExhaustedError("the disk is full"), &TailCopy::CopyNext);
+  const absl::Status room = CheckRoomForTail(*directory_.log_files()->space(), source.ReadableBytes(next_, end_));
+  if (!room.ok()) {
+    Discard();
+    return RetryLater(room, &TailCopy::Begin);
+  }
   std::string batches;
   for (next_ = std::max(next_, source.start_offset()); next_ < end_;) {
     const absl::StatusOr<size_t> read = source.Read(next_, end_, kTailBytesAtOnce, /*at_least_one=*/true, &batches);

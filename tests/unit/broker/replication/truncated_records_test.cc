@@ -116,6 +116,7 @@ TEST_F(TruncatedRecordsTest, B28NothingIsTruncatedWhileTheCopyDoesNotFit) {
   brokers_.Start(1);
   brokers_.Run(absl::Seconds(5));
   EXPECT_EQ(brokers_.Log(1), written_);
+  EXPECT_FALSE(brokers_.disk(1).IsDirectory("/data/quarantine")) << "a copy was begun";
   brokers_.disk(1).SetCapacity(sim::SimDisk::kUnlimited);
   ASSERT_TRUE(AllInSync());
   EXPECT_EQ(Adopt(1), WrittenFrom(9));
