@@ -61,7 +61,7 @@ void SimBroker::RollBack(SimVolume& volume, const VolumeImage& image) {
 void BrokerFaults::OutdateDisks() {
   if (fragile_ != nullptr && judge_->Unsettled().empty() && judge_->Damaged().empty()) fragile_ = nullptr;
   if (fragile_ != nullptr) return;
-  if (imaged_ == nullptr || imaged_->log_dir_id() != imaged_id_ || random_.OneIn(5)) return TakeImages();
+  if (imaged_ == nullptr || imaged_->log_dir_id() != imaged_id_ || random_.OneIn(8)) return TakeImages();
   const auto features = below_->Get(std::string(broker::cluster::kFeaturesPath));
   if (!features.has_value() ||
       !broker::cluster::DecodeFeatures(features->data)->contains(broker::cluster::kLogComparisonFeature) ||
@@ -71,7 +71,7 @@ void BrokerFaults::OutdateDisks() {
   SimBroker& victim = *(fragile_ = imaged_);
   // All stop at once, just after an acknowledgement; or the others first, which leaves it alone in sync; or only it.
   const bool all = !random_.OneIn(5);
-  const absl::Duration later = absl::Milliseconds(random_.OneIn(2) ? 0 : random_.Between(1500, 3500));
+  const absl::Duration later = absl::Milliseconds(!all || random_.OneIn(2) ? 0 : random_.Between(1500, 3500));
   say_(absl::StrCat(all ? "all brokers stop" : "one broker stops", ", for the disks of broker ", victim.id()));
   for (const auto& broker : *brokers_) {
     if (all && broker.get() != &victim) broker->Crash(CrashKind::kAny);
@@ -81,7 +81,7 @@ void BrokerFaults::OutdateDisks() {
   });
   // By then nothing that it had sent can change an in-sync set.
   world_->At(later + absl::Milliseconds(600), [this, &victim] {
-    if (!victim.up() && !ended_ && imaged_ == &victim) RollBack(victim);
+    if (fragile_ == &victim && imaged_ == &victim && !ended_) RollBack(victim);
     for (const auto& broker : *brokers_) StartLater(*broker, broker.get() == &victim && !random_.OneIn(4) ? 50 : 4000);
   });
 }
@@ -102,7 +102,7 @@ void BrokerFaults::TakeImages() {
 void BrokerFaults::RollBack(SimBroker& broker) {
   const auto& volumes = broker.volumes();
   const size_t chosen = random_.Below(volumes.size());
-  const bool whole = volumes.size() == 1 || random_.OneIn(2) || std::ranges::any_of(volumes, [&](const auto& other) {
+  const bool whole = volumes.size() == 1 || random_.OneIn(4) || std::ranges::any_of(volumes, [&](const auto& other) {
                        return other->trouble() == SimVolume::Trouble::kUnmounted ||
                               (other != volumes[chosen] && images_[chosen].Overlaps(*other));
                      });
@@ -113,8 +113,12 @@ void BrokerFaults::RollBack(SimBroker& broker) {
     }
     return false;
   };
-  const std::optional<size_t> alone = judge_->SurvivesRollback(broker.id(), keeps);
-  if (!alone.has_value()) return;
+  // The timer of an earlier crash may have started it.
+  const std::optional<size_t> alone = broker.up() ? std::nullopt : judge_->SurvivesRollback(broker.id(), keeps);
+  if (!alone.has_value()) {
+    fragile_ = nullptr;
+    return;
+  }
   ++Count(whole ? "outdated brokers" : "outdated directories");
   Count("sole in-sync replicas rolled back") += *alone;
   for (size_t i = 0; i < volumes.size(); ++i) {
