@@ -250,6 +250,9 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
   without.leader = kNoBroker;
   std::erase(without.isr, self_);
   without.registrations.erase(self_);
+  // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
+  if (without.isr.size() == 1 && assignment_.compares_logs && high_watermark_ > 0)
+    without.alone_at = {high_watermark_ > epoch_start_ ? state_.leader_epoch : kNoEpoch, high_watermark_};
   return without;
 }
 

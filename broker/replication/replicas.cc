@@ -128,7 +128,7 @@ void Replicas::OnImage(const cluster::ImageDelta& delta) {
 }
 
 void Replicas::UpdateChanged(const cluster::ImageDelta& delta) {
-  if (delta.broker_configs) return UpdateAll();
+  if (delta.broker_configs || delta.features) return UpdateAll();
   std::set<std::string> topics = delta.topics;
   topics.insert(delta.topic_configs.begin(), delta.topic_configs.end());
   for (const std::string& topic : topics) UpdateTopic(topic);

@@ -82,6 +82,15 @@ TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItW
   EXPECT_EQ(leadership.BeginChange(120, At(2))->alone_at, cluster::LogPosition());
 }
 
+TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
+  leadership.OnDamage(true);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_EQ(resigned->alone_at, (cluster::LogPosition{kNoEpoch, 90}));
+}
+
 TEST_F(LeadershipTest, B3FirstRecordOfAPartitionBegunAloneWaitsUntilTheStateSaysSo) {
   assignment_.min_insync_replicas = 1;
   Leadership leadership = Lead({kLeader}, 0, 0);
