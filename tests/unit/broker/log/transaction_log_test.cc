@@ -47,6 +47,7 @@ TEST_F(TransactionLogTest, T12AnAbortedBatchHasNoDuplicates) {
   Abort(1);
   Commit(2);
   Commit(1);
+  Sync();
   Restart(/*clean=*/false);
   EXPECT_TRUE(Append(InTransaction(1, 0, 0)).duplicate);
   EXPECT_TRUE(Append(InTransaction(2, 0, 0)).duplicate);
