@@ -53,8 +53,8 @@ TEST_F(FullDiskTest, ALeaderRefusesWritesSurvivesARestartAndResumesAfterADeletio
   EXPECT_EQ(Write("next"), ErrorCode::kNone);
 }
 
-TEST_F(FullDiskTest, TheRegistrationNamesAFullDirectory) {
-  const auto reported = [this] { return cluster_.at(2).image.broker(BrokerId(1))->disks.directories; };
+TEST_F(FullDiskTest, AFullDirectoryIsReportedUntilThereIsSpace) {
+  const auto reported = [this] { return cluster_.at(1).info.disks.directories; };
   Create({1});
   TakeAllSpace(1);
   cluster_.Run(absl::Seconds(2));
