@@ -1,7 +1,6 @@
 #include "broker/group/membership.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -23,12 +22,9 @@ struct SharedAssignment {
 namespace {
 
 std::shared_ptr<SharedAssignment> SharedAssignmentOf(const GroupWorld* world) {
-  // Tests and the simulator run several brokers on one thread.
-  thread_local std::map<const GroupWorld*, std::weak_ptr<SharedAssignment>> by_world;
-  std::erase_if(by_world, [](const auto& entry) { return entry.second.expired(); });
-  if (std::shared_ptr<SharedAssignment> existing = by_world[world].lock()) return existing;
+  if (std::shared_ptr<SharedAssignment> existing = world->assignment.lock()) return existing;
   auto created = std::make_shared<SharedAssignment>(world->executor);
-  by_world[world] = created;
+  world->assignment = created;
   return created;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "broker/cluster/cluster_image.h"
@@ -16,6 +17,7 @@
 namespace synod::broker::group {
 
 class LiveGroup;
+struct SharedAssignment;
 
 // A durable change of a group.
 struct Change {
@@ -37,6 +39,8 @@ struct GroupWorld {
   // Reads a doubtful group again soon, even if nobody asks for it.
   std::function<void(const std::string& group)> reload;
   ChangeListener listener = nullptr;
+  // Owned by the groups, which the write queue may keep for longer than their coordinator lives.
+  mutable std::weak_ptr<SharedAssignment> assignment = {};
 };
 
 }  // namespace synod::broker::group
