@@ -8,7 +8,9 @@ namespace {
 constexpr int64_t kKept = 124;  // of a disk of 1,000 bytes
 
 kafka::LogDirUsage ThreeDisks() {
-  return {{{"/a", 900, 1000, {{{"t", 0}, 10}, {{"t", 1}, 60}, {{"t", 2}, 20}}}, {"/b", kKept + 100, 1000}, {"/c", kKept + 80, 1000}}};
+  return {{{"/a", 900, 1000, {{{"t", 0}, 10}, {{"t", 1}, 60}, {{"t", 2}, 20}}},
+           {"/b", kKept + 100, 1000},
+           {"/c", kKept + 80, 1000}}};
 }
 
 TEST(DiskPlan, TheLargestReplicaGoesWhereMostIsFree) {
