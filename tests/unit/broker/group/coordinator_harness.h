@@ -227,11 +227,13 @@ class CoordinatorHarness {
     auto create = cluster::Write::Create(cluster::BrokerPath(info.id), cluster::EncodeBroker(info, 0));
     create.ephemeral = true;
     create.make_parents = true;
-    broker.client->Commit({cluster::Write::DeleteTree(create.path), create}, [&broker, info](const auto& outcome) {
-      if (outcome.result != cluster::WriteResult::kDone) return;  // the session ended: there will be another
-      broker.registration = Registration{outcome.zxid, info.registration.log_dir_id};
-      broker.groups->OnRegistered(*broker.registration);
-    });
+    broker.client->Commit({cluster::Write::DeleteTree(create.path), create},
+                          [this, &broker, info](const auto& outcome) {
+                            if (outcome.message == "the session ended") return;  // the next one registers
+                            if (outcome.result != cluster::WriteResult::kDone) return this->Register(info.id.value());
+                            broker.registration = Registration{outcome.zxid, info.registration.log_dir_id};
+                            broker.groups->OnRegistered(*broker.registration);
+                          });
   }
 
   size_t next_owner_ = 0;
