@@ -253,7 +253,8 @@ def the_advice_names_existing_pages(_):
     check(links, "the advice names no page")
     for page, anchor in links:
         headings = re.findall(r"^#+ (.*)", Path(ROOT, page).read_text(encoding="utf-8"), re.MULTILINE)
-        check(not anchor or anchor in [heading.lower().replace(" ", "-") for heading in headings], f"{page} has no section {anchor}")
+        anchors = [re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings]
+        check(not anchor or anchor in anchors, f"{page} has no section {anchor}")
 
 
 if __name__ == "__main__":
