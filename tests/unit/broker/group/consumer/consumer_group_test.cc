@@ -224,11 +224,11 @@ TEST_F(ConsumerGroups, ARegexThatIsCostlyToCompileIsRefusedUnread) {
     for (int i = 0; i < 20; ++i) *a.request.regex += piece;
     return Send(a.request).message;
   };
-  EXPECT_THAT(refusal(R"(\pL)"), testing::HasSubstr("Unicode classes"));
-  EXPECT_THAT(refusal(R"((?i)[a-\x{1e943}])"), testing::HasSubstr("Unicode classes"));
-  EXPECT_THAT(refusal(".{1000}"), testing::HasSubstr("too complex"));
-  EXPECT_THAT(refusal("a{0,100}"), testing::HasSubstr("too complex"));
-  EXPECT_THAT(refusal(".{400,401}"), testing::HasSubstr("not valid RE2 syntax"));
+  EXPECT_THAT(refusal(R"(\pL)"), ::testing::HasSubstr("Unicode classes"));
+  EXPECT_THAT(refusal(R"((?i)[a-\x{1e943}])"), ::testing::HasSubstr("Unicode classes"));
+  EXPECT_THAT(refusal(".{1000}"), ::testing::HasSubstr("too complex"));
+  EXPECT_THAT(refusal("a{0,100}"), ::testing::HasSubstr("too complex"));
+  EXPECT_THAT(refusal(".{400,401}"), ::testing::HasSubstr("not valid RE2 syntax"));
 }
 
 // Matching the regex takes a slice for each of the topics, which have one partition each.
