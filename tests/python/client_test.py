@@ -1,6 +1,7 @@
 """Every operation of the Python client, against a real ensemble."""
 import asyncio
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -248,6 +249,24 @@ def test_release_leaves_a_pending_acquire_in_its_place(client, ensemble, root):
             return waiting.held, await tasks.get_children("/lock")
 
     assert asyncio.run(main()) == (True, ["lock-0000000001"])
+
+
+def test_a_blocking_release_waits_for_the_server(site):  # noqa: F811
+    (server,) = site.start_ensemble(size=1)
+    states = []
+    with synod.Client(site.connect_string(), on_state=states.append) as client:
+        lock = client.lock("/lock")
+        lock.acquire()
+        release = threading.Thread(target=lock.release)
+        server.process.send_signal(signal.SIGSTOP)
+        try:
+            release.start()
+            release.join(0.3)
+            assert release.is_alive() or synod.State.SUSPENDED in states, "it returned before the znode was deleted"
+        finally:
+            server.process.send_signal(signal.SIGCONT)
+        release.join()
+        assert client.get_children("/lock") == []
 
 
 def test_a_holder_is_told_when_its_znode_is_deleted(client, other):

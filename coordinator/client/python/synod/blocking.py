@@ -119,14 +119,15 @@ class Lock:
         return _run(self._lock.acquire())
 
     def release(self) -> None:
-        _run(self._lock.release())
+        """Returns when the lock is free, or when the client is disconnected."""
+        _run(self._lock._release_and_wait(self._lock.release()))
 
     def __enter__(self) -> "Lock":
         self.acquire()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        _run(self._lock.__aexit__(kind))
+        _run(self._lock._release_and_wait(self._lock.__aexit__(kind)))
 
     def _lose(self) -> None:
         self.lost.set()

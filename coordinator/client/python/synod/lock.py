@@ -71,6 +71,13 @@ class AsyncLock:
             self._place.leave()
         self._place = self._guard = None
 
+    async def _release_and_wait(self, release: Awaitable[None]) -> None:
+        """For blocking programs, which expect the lock to be free afterwards."""
+        place = self._place
+        await release
+        if place is not None:
+            await place.wait_for_deletion()
+
     async def __aenter__(self) -> "AsyncLock":
         await self.acquire()
         return self
@@ -123,6 +130,7 @@ class _Place:
         self.on_lost: Callable[[], None] = lambda: None
         self._parent, self._prefix = parent, prefix
         self._left = False
+        self._deleted: asyncio.Future[pb.Reply] | None = None
         session.listeners.append(self._on_state)
 
     async def join(self, value: bytes) -> int | None:
@@ -163,6 +171,22 @@ class _Place:
             self.session.forget(self.changed.set)
             self._delete()
 
+    async def wait_for_deletion(self) -> None:
+        """Returns early if the connection is lost; the deletion is then sent on the next one."""
+        if self._deleted is None or self.session.state is not State.CONNECTED:
+            return
+        over = asyncio.Event()
+
+        def end(_: object) -> None:
+            over.set()
+
+        self._deleted.add_done_callback(end)
+        self.session.listeners.append(end)
+        try:
+            await over.wait()
+        finally:
+            self.session.listeners.remove(end)
+
     def _child(self, name: str) -> str:
         return f"{self._parent.removesuffix('/')}/{name}"
 
@@ -185,5 +209,5 @@ class _Place:
     def _delete(self) -> None:
         if self.path:
             with contextlib.suppress(errors.SynodError):  # the znode has ended with its session
-                deleted = self.session.submit(pb.Request(delete=Delete(self.path).message(self.path)), True)
-                deleted.add_done_callback(asyncio.Future.exception)
+                self._deleted = self.session.submit(pb.Request(delete=Delete(self.path).message(self.path)), True)
+                self._deleted.add_done_callback(asyncio.Future.exception)
