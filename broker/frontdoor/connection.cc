@@ -51,6 +51,14 @@ void Connection::Received(absl::Span<char> room, size_t bytes) {
   frames_.Keep();
 }
 
+bool Connection::ReceiveFrame(net::FrameSource* source) {
+  net::WholeFrame frame = frames_.held_bytes() == 0 ? source->TakeFrame() : net::WholeFrame();
+  if (frame.bytes == nullptr) return false;
+  frames_.Adopt(std::move(frame.bytes), frame.size);
+  BeginRequests();
+  return true;
+}
+
 void Connection::Continue() {
   if (waiting_) BeginRequests();
 }

@@ -17,6 +17,7 @@
 #include "broker/handlers/dispatch/dispatch.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
+#include "coordinator/runtime/net/frame_source.h"
 
 namespace synod::broker::frontdoor {
 
@@ -74,6 +75,8 @@ class Connection {
   absl::Span<char> Room(absl::Span<char> scratch) { return frames_.Room(scratch); }
   // So many bytes were received there. Calls handlers.
   void Received(absl::Span<char> room, size_t bytes);
+  // The same for a whole frame, if `source` has one next. False: it has not.
+  bool ReceiveFrame(net::FrameSource* source);
   // Begins the requests that waited and now can, because others were answered or answers were sent. Calls handlers.
   void Continue();
   // Whether it would begin one.

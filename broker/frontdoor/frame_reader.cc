@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "broker/protocol/headers.h"
 
@@ -41,6 +42,12 @@ void FrameReader::Received(absl::Span<char> room, size_t bytes) {
   } else {
     fresh_ = {room.data(), bytes};
   }
+}
+
+void FrameReader::Adopt(std::shared_ptr<char[]> buffer, size_t bytes) {
+  buffer_ = std::move(buffer);
+  begin_ = 0;
+  capacity_ = end_ = bytes;
 }
 
 std::optional<std::string_view> FrameReader::Front() {

@@ -22,6 +22,8 @@ class FrameReader {
 
   absl::Span<char> Room(absl::Span<char> scratch);
   void Received(absl::Span<char> room, size_t bytes);
+  // Instead of those two, for bytes that were received elsewhere. REQUIRES: held_bytes() is 0.
+  void Adopt(std::shared_ptr<char[]> buffer, size_t bytes);
   // The first frame, without its size, if it is whole. Good until Pop or Keep.
   std::optional<std::string_view> Front();
   // The buffer, if it holds exactly the first frame: Pop then releases it, and it never changes again. Otherwise empty.

@@ -23,6 +23,9 @@
 namespace synod::broker::frontdoor {
 namespace {
 
+// A little more than producers send by default.
+constexpr size_t kWholeRequestBytesMax = 1280 << 10;
+
 // So many eighths of the descriptors that the process may have.
 size_t ShareOfDescriptors(size_t eighths) {
   rlimit files;
@@ -68,7 +71,8 @@ class ListenersImpl final : public Listeners {
         open_(config.addresses.size()),
         io_threads_(loop, {.count = config.network_threads,
                            .name = "network",
-                           .on_backlog = scope_.Bind([dispatch](ptrdiff_t bytes) { dispatch->CountUnsent(bytes); })}),
+                           .on_backlog = scope_.Bind([dispatch](ptrdiff_t bytes) { dispatch->CountUnsent(bytes); }),
+                           .frame_bytes_max = kWholeRequestBytesMax}),
         sockets_(loop, clock, SweepInterval(config)) {
     quotas_->SetPolicy(config.policy);
   }

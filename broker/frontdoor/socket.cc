@@ -28,6 +28,7 @@ Socket::Socket(std::unique_ptr<net::ByteStream> stream, const Parts& parts, hand
       loop_(parts.loop),
       disk_reads_(parts.dispatch->disk_reads()),
       file_sender_(dynamic_cast<net::FileSender*>(&this->stream())),
+      frame_source_(dynamic_cast<net::FrameSource*>(&this->stream())),
       clock_(parts.clock),
       idle_max_(parts.idle_max),
       open_count_(parts.open_count),
@@ -45,6 +46,12 @@ void Socket::Wake() {
   if (!open() || flush_scheduled()) return;
   active_at_ = clock_->Monotonic();
   ScheduleFlush();
+}
+
+bool Socket::TakeInput() {
+  if (frame_source_ == nullptr || !connection_.ReceiveFrame(frame_source_)) return false;
+  active_at_ = clock_->Monotonic();
+  return true;
 }
 
 void Socket::OnInput(absl::Span<char> buffer, size_t bytes) {

@@ -44,6 +44,7 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
  private:
   // net::BufferedConnection
   bool WantsInput() const override { return !input_ended_ && connection_.wants_input(); }
+  bool TakeInput() override;
   absl::Span<char> InputBuffer(absl::Span<char> shared) override { return connection_.Room(shared); }
   void OnInput(absl::Span<char> buffer, size_t bytes) override;
   void OnInputEnded() override;
@@ -62,8 +63,9 @@ class Socket final : public net::BufferedConnection, public ConnectionHost {
 
   Executor* const loop_;
   Executor* const disk_reads_;
-  net::FileSender* const file_sender_;  // null: the stream is none
-  bool file_waits_ = false;             // for the socket or the disk
+  net::FileSender* const file_sender_;    // null: the stream is none
+  net::FrameSource* const frame_source_;  // the same
+  bool file_waits_ = false;               // for the socket or the disk
   bool corked_ = false;
   bool input_ended_ = false;
   const Clock* const clock_;

@@ -20,7 +20,7 @@ OwnedBytes ReceiveBuffer::Share(std::string_view range) {
   if (range.size() < OwnedBytes::kMinKeptBytes || !LiesWithin(range, whole_.bytes)) return range;
   if (!shared()) {
     const size_t size = whole_.bytes.size();
-    if (size > kMaxBufferBytes || shared_bytes + size > kMaxSharedBytes) return range;
+    if (shared_bytes + size > kMaxSharedBytes) return range;
     shared_bytes += size;
     counted_.reset(range.data(), [whole = whole_](const void*) { shared_bytes -= whole.bytes.size(); });
   }

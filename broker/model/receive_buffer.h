@@ -17,8 +17,9 @@ class ReceiveBuffer {
   // Of the process. A range keeps its whole buffer, which the queues' own limits do not count.
   static constexpr size_t kMaxSharedBytes = 64 << 20;
 
-  // `whole` includes the unused part. An empty one shares nothing.
-  explicit ReceiveBuffer(OwnedBytes whole) : whole_(std::move(whole)) {}
+  // `whole` includes the unused part. An empty one shares nothing, and neither does one above `max_bytes`.
+  explicit ReceiveBuffer(OwnedBytes whole, size_t max_bytes = kMaxBufferBytes)
+      : whole_(whole.bytes.size() > max_bytes ? OwnedBytes() : std::move(whole)) {}
   ReceiveBuffer(const ReceiveBuffer&) = delete;
   ReceiveBuffer& operator=(const ReceiveBuffer&) = delete;
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/model/receive_buffer.h"
 #include "broker/protocol/headers.h"
+#include "coordinator/runtime/net/frame_source.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 
 namespace synod::broker::peers {
@@ -104,8 +105,20 @@ void Link::Send(std::string_view frame) {
   stream_->AsyncWriteAll({&unsent_, 1}, [self = shared_from_this()](std::error_code error) {
     if (self->closed_) return;
     if (error) return self->Fail(net::StreamErrorToStatus(error));
-    self->in_used_ = 0;
-    self->Read(self->in_size_);  // most answers are small, and come whole with the first read
+    self->AwaitAnswer();
+  });
+}
+
+void Link::AwaitAnswer() {
+  in_used_ = 0;
+  auto* const source = dynamic_cast<net::FrameSource*>(stream_.get());
+  if (source == nullptr) return Read(in_size_);  // most answers are small, and come whole with the first read
+  stream_->WaitReadable([self = shared_from_this(), source] {
+    const net::WholeFrame frame = source->TakeFrame();
+    if (frame.bytes == nullptr) return self->OnRead(self->stream_->Read({self->in_.get(), self->in_size_}));
+    const std::string_view whole(frame.bytes.get(), frame.size);
+    ReceiveBuffer buffer({frame.bytes, whole}, kWholeAnswerBytesMax);
+    self->OnAnswer(whole, &buffer);
   });
 }
 
@@ -126,32 +139,32 @@ void Link::OnRead(net::IoResult result) {
         absl::StrCat("invalid response size ", size,
                      "; check advertised.listeners of that broker, and the protocol of its listener")));
   }
-  if (in_used_ == whole) return OnAnswer(whole);
   if (whole > in_size_) {
     in_size_ = std::bit_ceil(whole);  // pages that are never used cost nothing
     std::unique_ptr<char[]> larger(new char[in_size_]);
     std::memcpy(larger.get(), in_.get(), in_used_);
     in_ = std::move(larger);
   }
-  Read(whole);
+  if (in_used_ < whole) return Read(whole);
+  ReceiveBuffer buffer({in_, {in_.get(), in_size_}});
+  OnAnswer({in_.get(), whole}, &buffer);
+  small_answers_ = whole <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
+  if (buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
+    in_.reset(new char[kFirstBufferBytes]);
+    in_size_ = kFirstBufferBytes;
+  }
 }
 
-void Link::OnAnswer(size_t bytes) {
-  const std::string_view frame(in_.get() + protocol::kFrameSizeBytes, bytes - protocol::kFrameSizeBytes);
+void Link::OnAnswer(std::string_view whole, ReceiveBuffer* buffer) {
+  const std::string_view frame = whole.substr(protocol::kFrameSizeBytes);
   if (login_) return ContinueLogin(login_->Received(frame));
   if (protocol::CorrelationIdOf(frame) != correlation_id_) {
     return Fail(absl::DataLossError("the correlation id of the response does not match the request"));
   }
   ++turn_;
   deadline_.cancel();
-  ReceiveBuffer buffer({in_, {in_.get(), in_size_}});
-  std::exchange(take_, nullptr)(frame, &buffer);
+  std::exchange(take_, nullptr)(frame, buffer);
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
-  small_answers_ = bytes <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
-  if (buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
-    in_.reset(new char[kFirstBufferBytes]);
-    in_size_ = kFirstBufferBytes;
-  }
 }
 
 void Link::Fail(absl::Status status) {

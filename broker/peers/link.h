@@ -47,6 +47,8 @@ class Link : public std::enable_shared_from_this<Link> {
 
   // Only when idle. Connects and authenticates first if it has not yet, and again if its session is about to expire.
   // `done` is given the response, or an error as PeerClient has them; after an error the link is closed.
+  // A little more than the default of replica.fetch.response.max.bytes.
+  static constexpr size_t kWholeAnswerBytesMax = 12 << 20;
   using Take = PeerFetches::Take;
   void Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done);
   // Without a word to whoever waits.
@@ -59,10 +61,11 @@ class Link : public std::enable_shared_from_this<Link> {
   void Proceed();
   void ContinueLogin(SaslLogin::Action action);
   void Send(std::string_view frame);
+  void AwaitAnswer();
   // Reads into [in_used_, end) of the buffer.
   void Read(size_t end);
   void OnRead(net::IoResult result);
-  void OnAnswer(size_t bytes);
+  void OnAnswer(std::string_view whole, ReceiveBuffer* buffer);
   void Fail(absl::Status status);
 
   const Parts parts_;

@@ -15,7 +15,7 @@ PeerFetches::PeerFetches(process::Loop* loop, std::function<std::optional<Addres
       address_of_(std::move(address_of)),
       resolver_(&loop->context(), std::move(look_up)),
       security_(std::move(security)),
-      io_threads_(loop, {threads, "fetcher"}) {
+      io_threads_(loop, {.count = threads, .name = "fetcher", .frame_bytes_max = Link::kWholeAnswerBytesMax}) {
   if (security_.tls != nullptr) handshaker_ = net::TlsHandshaker::Create(loop_, {});
   if (security_.sasl != nullptr) runner_ = std::make_unique<auth::Runner>(auth::Runner::Options{});
 }

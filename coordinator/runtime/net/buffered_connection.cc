@@ -38,6 +38,7 @@ void BufferedConnection::WaitReadable() {
 void BufferedConnection::OnReadable() {
   waiting_to_read_ = false;
   if (!open_ || !WantsInput()) return;  // a later flush resumes reading
+  if (TakeInput()) return WaitReadable();
   const absl::Span<char> buffer = InputBuffer(owner_->read_buffer());
   const IoResult result = stream_->Read(buffer);
   if (result.error == asio::error::eof) return OnInputEnded();

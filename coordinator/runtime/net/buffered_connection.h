@@ -69,6 +69,8 @@ class BufferedConnection : public std::enable_shared_from_this<BufferedConnectio
  private:
   // The hooks. Those from OnInput to OnDeadline, except PendingOutput, may close the connection.
   virtual bool WantsInput() const = 0;
+  // Whether the protocol has consumed input without a Read, for example from a FrameSource.
+  virtual bool TakeInput() { return false; }
   // Where to read to: a prefix of `shared`, or a buffer of the protocol's own. Not empty.
   virtual absl::Span<char> InputBuffer(absl::Span<char> shared) = 0;
   virtual void OnInput(absl::Span<char> buffer, size_t bytes) = 0;

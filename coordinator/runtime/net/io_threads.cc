@@ -21,9 +21,9 @@ namespace synod::net {
 // One thread with a loop of its own, and the mailboxes between it and the server's loop. Its stand-ins keep it alive.
 class IoThread {
  public:
-  IoThread(process::Loop* main, const std::string& name, const std::function<void(ptrdiff_t)>& on_backlog)
+  IoThread(process::Loop* main, const std::string& name, const IoThreads::Options& options)
       : main_(main),
-        shared_{.loop = &loop_, .on_backlog = OnMain(on_backlog)},
+        shared_{.loop = &loop_, .on_backlog = OnMain(options.on_backlog), .frame_bytes_max = options.frame_bytes_max},
         to_thread_(main, &loop_),
         to_main_(&loop_, main),
         thread_([this] { loop_.Run(); }) {
@@ -73,7 +73,7 @@ constexpr size_t kSmallOutputBytes = 16 << 10;
 constexpr size_t kSmallChunkBytes = 1 << 10;
 
 // The loop's half of an offloaded stream. Close is its last message, so until then the pump is alive.
-class OffloadedStream final : public ByteStream, public FileSender {
+class OffloadedStream final : public ByteStream, public FileSender, public FrameSource {
  public:
   OffloadedStream(std::shared_ptr<IoThread> thread, std::unique_ptr<ByteStream> stream, size_t read_ahead_max)
       : thread_(std::move(thread)), peer_(stream->peer()), read_ahead_max_(read_ahead_max) {
@@ -92,17 +92,25 @@ class OffloadedStream final : public ByteStream, public FileSender {
     if (input_.empty()) return {0, read_error_};
     size_t bytes = 0;
     auto chunk = input_.begin();
-    while (chunk != input_.end() && bytes < buffer.size()) {
-      const size_t copied = chunk->copy(buffer.data() + bytes, buffer.size() - bytes, read_of_first_);
+    while (chunk != input_.end() && bytes < buffer.size() && (bytes == 0 || chunk->frame.bytes == nullptr)) {
+      const size_t copied = chunk->view().copy(buffer.data() + bytes, buffer.size() - bytes, read_of_first_);
       bytes += copied;
       read_of_first_ += copied;
-      if (read_of_first_ < chunk->size()) break;
+      if (read_of_first_ < chunk->view().size()) break;
       read_of_first_ = 0;
       ++chunk;
     }
     input_.erase(input_.begin(), chunk);
     Consumed(bytes);
     return {bytes, {}};
+  }
+
+  WholeFrame TakeFrame() override {
+    if (input_.empty() || read_of_first_ > 0 || input_.front().frame.bytes == nullptr) return {};
+    WholeFrame frame = std::move(input_.front().frame);
+    input_.erase(input_.begin());
+    Consumed(frame.size);
+    return frame;
   }
 
   IoResult Write(absl::Span<const std::string_view> pieces) override {
@@ -166,13 +174,19 @@ class OffloadedStream final : public ByteStream, public FileSender {
 
   void SetSmallBuffers(bool small) override {
     if (pump_ == nullptr || std::exchange(small_buffers_, small) == small) return;
-    Tell([small](StreamPump* pump) { pump->ReportEveryWrite(small); });
+    Tell([small](StreamPump* pump) { pump->SetSmallBuffers(small); });
     if (on_writable_ != nullptr) thread_->main()->Post(std::exchange(on_writable_, nullptr));
   }
 
   asio::ip::tcp::endpoint peer() const override { return peer_; }
 
  private:
+  struct Chunk {
+    std::string bytes;
+    WholeFrame frame = {};  // in their place
+    std::string_view view() const { return frame.size > 0 ? std::string_view(frame.bytes.get(), frame.size) : bytes; }
+  };
+
   // Carries what the pump observes to the loop.
   class Reports final : public StreamPump::Observer {
    public:
@@ -182,6 +196,11 @@ class OffloadedStream final : public ByteStream, public FileSender {
     void OnInput(std::string bytes) override {
       Send(&OffloadedStream::on_readable_,
            [bytes = std::move(bytes)](OffloadedStream* stream) mutable { stream->AddInput(std::move(bytes)); });
+    }
+    void OnFrame(WholeFrame frame) override {
+      Send(&OffloadedStream::on_readable_, [frame = std::move(frame)](OffloadedStream* stream) mutable {
+        stream->input_.push_back({"", std::move(frame)});
+      });
     }
     void DiscardInput() override {
       Send(&OffloadedStream::on_readable_, [](OffloadedStream* stream) {
@@ -226,10 +245,10 @@ class OffloadedStream final : public ByteStream, public FileSender {
   }
 
   void AddInput(std::string bytes) {
-    if (!input_.empty() && std::max(input_.back().size(), bytes.size()) < kSmallChunkBytes) {
-      input_.back() += bytes;
+    if (!input_.empty() && std::max(input_.back().view().size(), bytes.size()) < kSmallChunkBytes) {
+      input_.back().bytes += bytes;
     } else {
-      input_.push_back(std::move(bytes));
+      input_.push_back({std::move(bytes)});
     }
   }
 
@@ -246,7 +265,7 @@ class OffloadedStream final : public ByteStream, public FileSender {
   const asio::ip::tcp::endpoint peer_;
   const size_t read_ahead_max_;
   StreamPump* pump_ = nullptr;  // null once closed
-  std::vector<std::string> input_;
+  std::vector<Chunk> input_;
   size_t read_of_first_ = 0;
   size_t read_ahead_ = std::min(kFirstReadAheadBytes, read_ahead_max_);
   size_t consumed_ = 0;   // since the pump was last allowed more
@@ -267,7 +286,7 @@ static_assert(StreamPump::kReportedBytes < IoThreads::kOutputBytesMax, "a full s
 IoThreads::IoThreads(process::Loop* loop, Options options) : read_ahead_bytes_(options.read_ahead_bytes) {
   const std::string prefix = std::move(options.name) + "-";
   for (size_t i = 0; i < options.count; ++i)
-    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(prefix, i), options.on_backlog));
+    threads_.push_back(std::make_shared<IoThread>(loop, absl::StrCat(prefix, i), options));
 }
 
 IoThreads::~IoThreads() {

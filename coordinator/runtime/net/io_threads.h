@@ -29,6 +29,8 @@ class IoThreads {
     // Told by how much the output that waits in the threads for slow peers has grown or shrunk. It is copied on the
     // threads and called on the loop, possibly after the destructor.
     std::function<void(ptrdiff_t)> on_backlog = nullptr;
+    // If not 0, the input consists of frames (frame_source.h), and large ones up to this size are received whole.
+    size_t frame_bytes_max = 0;
   };
 
   // `loop` must outlive it.
@@ -41,7 +43,7 @@ class IoThreads {
   // Without threads it returns `stream` itself.
   //
   // The stand-in's buffers extend those of the socket: Write counts the bytes that the thread has been given, and an
-  // error of theirs is reported by a later call. It is a FileSender, with TLS too.
+  // error of theirs is reported by a later call. It is a FileSender and a FrameSource, with TLS too.
   std::unique_ptr<ByteStream> Offload(std::unique_ptr<ByteStream> stream);
 
  private:

@@ -16,6 +16,8 @@ constexpr size_t kLingeringMax = 16;
 constexpr int kDiscardedReadsMax = 4;
 // A file's pages were in memory when it was queued. If it has to wait this long it is copied, before they are evicted.
 constexpr absl::Duration kFileWaitMax = absl::Milliseconds(100);
+// A frame that takes longer is passed on in parts, so the loop sees its progress, and its size reserves no memory.
+constexpr absl::Duration kFrameWaitMax = absl::Milliseconds(100);
 // For TLS. They are still in the processor's cache when they are encrypted.
 constexpr size_t kLoadedAtOnce = 256 << 10;
 
@@ -42,26 +44,44 @@ void StreamPump::Start() {
 // ---- input ----
 
 void StreamPump::Allow(size_t bytes) {
-  allowance_ += bytes;
+  allowance_ += static_cast<ptrdiff_t>(bytes);
   WaitReadable();
 }
 
 void StreamPump::WaitReadable() {
-  if (allowance_ == 0 || input_ended_ || std::exchange(waiting_to_read_, true)) return;
+  if ((allowance_ <= 0 && frames_.room().empty()) || input_ended_ || std::exchange(waiting_to_read_, true)) return;
   stream_->WaitReadable([self = shared_from_this()] { self->OnReadable(); });
 }
 
 void StreamPump::OnReadable() {
   waiting_to_read_ = false;
-  if (input_ended_) return;
-  const IoResult result = stream_->Read(absl::MakeSpan(shared_->buffer).subspan(0, allowance_));
+  const bool assembles = !frames_.room().empty();
+  if (input_ended_ || (allowance_ <= 0 && !assembles)) return;
+  const IoResult result = stream_->Read(
+      assembles ? frames_.room() : absl::MakeSpan(shared_->buffer).subspan(0, static_cast<size_t>(allowance_)));
   if (result.error) {
     input_ended_ = true;
+    frames_.GiveUp();
     return observer_->OnReadError(result.error);
   }
-  allowance_ -= result.bytes;
-  if (result.bytes > 0) observer_->OnInput(std::string(shared_->buffer.data(), result.bytes));
+  allowance_ -= static_cast<ptrdiff_t>(result.bytes);
+  if (assembles) {
+    frames_.Filled(result.bytes);
+  } else {
+    frames_.Add({shared_->buffer.data(), result.bytes}, small_buffers_ ? 0 : shared_->frame_bytes_max);
+  }
+  LimitFrameWait();
   WaitReadable();
+}
+
+void StreamPump::LimitFrameWait() {
+  if (frames_.room().empty() || std::exchange(frame_timer_set_, true)) return;
+  shared_->loop->PostAfter(kFrameWaitMax, [weak = weak_from_this(), frame = frames_.frames_begun()] {
+    const std::shared_ptr<StreamPump> self = weak.lock();
+    if (self == nullptr || self->input_ended_) return;
+    self->frame_timer_set_ = false;
+    self->frames_.frames_begun() == frame ? self->frames_.GiveUp() : self->LimitFrameWait();
+  });
 }
 
 // ---- output ----
@@ -192,7 +212,7 @@ void StreamPump::FailWrites(std::error_code error) {
 
 void StreamPump::Report() {
   ReportBacklog();
-  if (unreported_bytes_ >= (report_every_write_ ? 1 : kReportedBytes) || !spent_files_.empty())
+  if (unreported_bytes_ >= (small_buffers_ ? 1 : kReportedBytes) || !spent_files_.empty())
     observer_->OnWritten(std::exchange(unreported_bytes_, 0), std::exchange(spent_files_, {}));
 }
 

@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "coordinator/runtime/net/byte_stream.h"
 #include "coordinator/runtime/net/file_sender.h"
+#include "coordinator/runtime/net/frame_assembler.h"
 #include "coordinator/runtime/process/loop.h"
 
 namespace synod::net {
@@ -23,10 +24,8 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   static constexpr size_t kReportedBytes = 256 << 10;
 
   // Called on the I/O thread.
-  class Observer {
+  class Observer : public FrameAssembler::Sink {
    public:
-    virtual ~Observer() = default;
-    virtual void OnInput(std::string bytes) = 0;
     // `files` are no longer needed. Closing a file may wait for its disk, so that is left to its owner.
     virtual void OnWritten(size_t bytes, std::vector<FileRange> files) = 0;
     virtual void OnReadError(std::error_code error) = 0;
@@ -42,15 +41,17 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
     size_t lingering = 0;  // closed gracefully, with output left
     // If set, it is told by how much the output that streams have not taken has grown or shrunk.
     std::function<void(ptrdiff_t)> on_backlog = nullptr;
+    size_t frame_bytes_max = 0;  // see IoThreads::Options
   };
 
   // `stream` has been moved to the thread's loop.
   StreamPump(Shared* shared, std::unique_ptr<ByteStream> stream, std::unique_ptr<Observer> observer);
 
   void Start();
-  // Lets it read so many more bytes.
+  // Lets it read so many more bytes, and the rest of a frame that begins in them.
   void Allow(size_t bytes);
-  void ReportEveryWrite(bool every) { report_every_write_ = every; }
+  // It then reports every write, and assembles no frame.
+  void SetSmallBuffers(bool small) { small_buffers_ = small; }
   void Write(std::string bytes, bool more_follows);
   void SendFile(FileRange range, bool more_follows);
   // Writes the queued output, as far as the stream takes it.
@@ -70,6 +71,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
 
   void WaitReadable();
   void OnReadable();
+  void LimitFrameWait();
   // These return whether the stream may take more.
   bool WriteFromMemory();
   bool WriteFromFile();
@@ -86,7 +88,9 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   const std::unique_ptr<ByteStream> stream_;
   FileSender* const file_sender_;  // null with TLS
   const std::unique_ptr<Observer> observer_;
-  size_t allowance_ = 0;
+  FrameAssembler frames_{observer_.get()};
+  bool frame_timer_set_ = false;
+  ptrdiff_t allowance_ = 0;
   bool waiting_to_read_ = false;
   bool input_ended_ = false;
 
@@ -96,7 +100,7 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   size_t backlog_ = 0;        // the unsent bytes of output_
   size_t reported_backlog_ = 0;
   size_t unreported_bytes_ = 0;
-  bool report_every_write_ = false;
+  bool small_buffers_ = false;
   std::vector<FileRange> spent_files_;
   bool waiting_to_write_ = false;
   bool stall_timer_set_ = false;

@@ -15,6 +15,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/random.h"
 #include "coordinator/runtime/net/file_sender.h"
+#include "coordinator/runtime/net/frame_source.h"
 #include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
 #include "coordinator/tls/connection.h"
@@ -104,7 +105,9 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
   process::NameResolver resolver_{&loop_.context()};
   ptrdiff_t backlog_ = 0;
   std::unique_ptr<IoThreads> threads_ = std::make_unique<IoThreads>(
-      &loop_, IoThreads::Options{.count = 2, .on_backlog = [this](ptrdiff_t bytes) { backlog_ += bytes; }});
+      &loop_,
+      IoThreads::Options{
+          .count = 2, .on_backlog = [this](ptrdiff_t bytes) { backlog_ += bytes; }, .frame_bytes_max = 1 << 20});
   std::shared_ptr<tls::Context> context_;  // the server's
   std::unique_ptr<ByteStream> client_, server_;
   Random random_{1};
@@ -113,6 +116,19 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
   const int file_ = memfd_create("file", 0);
   const std::shared_ptr<char> held_ = std::make_shared<char>();  // by every range of the file
 };
+
+TEST_P(IoThreadsTest, HandsOverAWholeFrameAndThePartsOfAnUnfinishedOne) {
+  const std::string frame = std::string("\0\0\x3f\xfc", 4) + data_.substr(0, 0x3ffc);  // one read, also with TLS
+  const std::string sent = frame + frame.substr(0, 100);
+  std::string_view rest = sent;
+  client_->AsyncWriteAll({&rest, 1}, [](std::error_code) {});
+  bool readable = false;
+  server_->WaitReadable([&] { readable = true; });
+  RunUntil([&] { return readable; });
+  const WholeFrame whole = dynamic_cast<FrameSource&>(*server_).TakeFrame();
+  EXPECT_TRUE(std::string_view(whole.bytes.get(), whole.size) == frame);
+  EXPECT_EQ(Receive(server_.get(), 100), frame.substr(0, 100));
+}
 
 TEST_P(IoThreadsTest, CarriesBothDirectionsAtOnce) {
   std::string_view up = data_, down = data_;
