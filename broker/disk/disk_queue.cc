@@ -20,6 +20,7 @@ constexpr absl::Duration kRefusalWait = absl::Seconds(1);
 constexpr absl::Duration kDescriptorWait = absl::Seconds(5);
 // How long the writer thread leaves writes to others.
 constexpr std::chrono::milliseconds kLinger(100);
+constexpr std::chrono::milliseconds kCloseLinger(1);
 // With less free space the loop waits for each write, so that a full disk can refuse it (B12).
 constexpr uint64_t kAmpleBytes = 1 << 30;
 constexpr uint64_t kAllowanceBytes = 16 << 20;
@@ -184,12 +185,13 @@ absl::Status DiskQueue::Query(const std::string& path, After after, Work work) {
 }
 
 absl::Status DiskQueue::Change(std::vector<std::string> paths, std::shared_ptr<OpenFile> created, Work work) {
+  const After after{.all = true, .below = paths.front().substr(0, paths.front().rfind('/') + 1)};
   // A nearly full disk must be able to refuse it (B12).
   if (!on_loop() || !write_behind_ || !HasAmpleSpace(paths.front(), kChunkOverheadBytes))
-    return Call(paths.front(), {.all = true}, std::move(work));
+    return Call(paths.front(), after, std::move(work));
   Lock lock(mutex_);
   SYNOD_RETURN_IF_ERROR(StatusOf(nullptr));
-  Enqueue(lock, &calls_, {.all = true}, std::move(work));
+  Enqueue(lock, &calls_, after, std::move(work));
   const absl::Duration limit = deferred_ == deferred_done_ ? kWaitSlice : absl::ZeroDuration();
   if (Await(lock, limit, [this] { return calls_.jobs.empty(); })) return calls_.result;
   DeferLast(std::move(paths), std::move(created), 0);
@@ -215,11 +217,17 @@ bool DiskQueue::IsDeferred(const std::string& path) const {
   return std::ranges::any_of(calls_.jobs, [&](const Job& job) { return std::ranges::any_of(job.paths, concerns); });
 }
 
+bool DiskQueue::MayOvertake() const {
+  const Lock lock(mutex_);
+  return !failed_ && deferred_ == deferred_done_ && calls_.jobs.size() < max_files_ / 8;
+}
+
 // The last close of a removed file writes to the disk. The loop's next call finds the descriptor free.
 void DiskQueue::Close(std::shared_ptr<OpenFile> file) {
   {
     const Lock lock(mutex_);
-    calls_.jobs.push_back({[file = std::move(file)] { return absl::OkStatus(); }});
+    calls_.jobs.push_back({.work = [file = std::move(file)] { return absl::OkStatus(); }, .closes = true});
+    if (calls_.lingering) return;
   }
   calls_.wake.notify_one();
 }
@@ -227,7 +235,9 @@ void DiskQueue::Close(std::shared_ptr<OpenFile> file) {
 void DiskQueue::RunJobs(Lane* lane) {
   while (true) {
     Lock lock(mutex_);
-    lane->wake.wait(lock, [&] { return stopping_ || !lane->jobs.empty(); });
+    const auto has_work = [&] { return stopping_ || !lane->jobs.empty(); };
+    if (lane->lingering) lane->lingering = lane->wake.wait_for(lock, kCloseLinger, has_work);
+    lane->wake.wait(lock, has_work);
     if (lane->jobs.empty()) return;
     Work work = std::exchange(lane->jobs.front().work, nullptr);
     lock.unlock();
@@ -251,6 +261,7 @@ void DiskQueue::RunJobs(Lane* lane) {
       queued_bytes_ -= job.bytes;
       ++deferred_done_;
     }
+    lane->lingering = job.closes;
     lane->result = std::move(result);
     lock.unlock();
     progress_.notify_all();
@@ -379,8 +390,9 @@ absl::Status DiskQueue::Drain(const After& after) {
   const uint64_t last = writes_;
   if (after.all) {
     std::vector<std::string> identities;
-    identities.reserve(backlogs_.size());
-    for (const auto& [identity, backlog] : backlogs_) identities.push_back(identity);
+    for (const auto& [identity, backlog] : backlogs_) {  // order-free: files are independent
+      if (backlog->file->path.starts_with(after.below)) identities.push_back(identity);
+    }
     for (const std::string& identity : identities) DrainFile(lock, identity, last);
   } else if (IsQueued(after)) {
     DrainFile(lock, after.file->identity, last);
@@ -435,7 +447,7 @@ uint64_t DiskQueue::QueuedEnd(const OpenFile& file) const {
 void DiskQueue::CheckInvariants() const {
   const Lock lock(mutex_);
   uint64_t bytes = 0;
-  for (const auto& [identity, backlog] : backlogs_) {
+  for (const auto& [identity, backlog] : backlogs_) {  // order-free: a sum
     SYNOD_CHECK(!backlog->chunks.empty() && backlog->file->identity == identity) << backlog->file->path;
     const Chunk* last = nullptr;
     for (const Chunk& chunk : backlog->chunks) {

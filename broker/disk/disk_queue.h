@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -49,6 +49,7 @@ class DiskQueue {
     bool all = false;
     std::shared_ptr<OpenFile> file = nullptr;
     uint64_t end = UINT64_MAX;
+    std::string below = {};  // limits `all` to the files whose paths begin with this
   };
 
   DiskQueue(storage::FileSystem* base, uint64_t max_bytes) : base_(base), max_bytes_(max_bytes) {}
@@ -62,8 +63,8 @@ class DiskQueue {
   absl::Status Call(const std::string& path, After after, Work work);
   // The same for work that changes nothing.
   absl::Status Query(const std::string& path, After after, Work work);
-  // The same for work that creates, renames or removes `paths` after all queued writes, and may be deferred.
-  // `created` is the file that it opens, or null.
+  // The same for work that creates, renames or removes `paths` after the queued writes in their directory, and may be
+  // deferred. `created` is the file that it opens, or null.
   absl::Status Change(std::vector<std::string> paths, std::shared_ptr<OpenFile> created, Work work);
   // Copies the queued bytes of a range to their place in `out`, and returns how many bytes precede them.
   // Nothing: the range goes on after them.
@@ -79,6 +80,8 @@ class DiskQueue {
   // Writes `parts`, which it copies, and then `body`, which it keeps if that is large and has an owner.
   absl::Status Write(const std::shared_ptr<OpenFile>& file, uint64_t offset, absl::Span<const std::string_view> parts,
                      const OwnedBytes& body);
+  // Whether a call may skip the queue: the disk works, and only a few files wait there to be closed.
+  bool MayOvertake() const;
   void Close(std::shared_ptr<OpenFile> file);
   bool Flush(const After& writes);
   void SetTimeout(absl::Duration timeout) { timeout_ = timeout; }
@@ -108,13 +111,15 @@ class DiskQueue {
   struct Job {
     Work work;
     std::vector<std::string> paths = {};
+    bool closes = false;
     bool deferred = false;
     std::shared_ptr<OpenFile> file = nullptr;  // counts it in deferred_calls
     uint64_t bytes = 0;                        // of queued_bytes_
   };
   // A thread that runs jobs in order. The loop waits only for the last.
   struct Lane {
-    std::deque<Job> jobs;  // the first stays while it runs
+    std::deque<Job> jobs;    // the first stays while it runs
+    bool lingering = false;  // it looks for jobs again soon without being woken
     absl::Status result;
     std::condition_variable wake;
     std::thread thread;
@@ -162,7 +167,7 @@ class DiskQueue {
   Lane queries_;           // used while calls are deferred
   uint64_t deferred_ = 0;  // so far
   uint64_t deferred_done_ = 0;
-  absl::btree_map<std::string, std::unique_ptr<Backlog>> backlogs_;  // by identity
+  absl::flat_hash_map<std::string, std::unique_ptr<Backlog>> backlogs_;  // by identity
   uint64_t queued_bytes_ = 0;
   uint64_t writes_ = 0;
   absl::Status failure_;  // the latest

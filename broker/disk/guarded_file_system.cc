@@ -1,6 +1,12 @@
 #include "broker/disk/guarded_file_system.h"
 
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <linux/openat2.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -37,6 +43,14 @@ absl::StatusOr<std::string> IdentityOf(const storage::File& file, const std::str
   if (fstat(descriptor, &facts) != 0)
     return absl::InternalError(absl::StrCat("stat ", path, ": ", std::strerror(errno)));
   return absl::StrCat(facts.st_ino, ":", facts.st_dev);
+}
+
+// On ext4 and XFS, opening a cached inode does not touch the disk. Always false before Linux 5.12.
+bool OpensWithoutWaiting(const std::string& path) {
+  const open_how how{.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_CACHED};
+  const auto descriptor = static_cast<int>(syscall(SYS_openat2, AT_FDCWD, path.c_str(), &how, sizeof how));
+  if (descriptor >= 0) close(descriptor);
+  return descriptor >= 0;
 }
 
 class GuardedFile final : public storage::FileWrapper {
@@ -132,6 +146,11 @@ GuardedFileSystem::GuardedFileSystem(storage::FileSystem* base, uint64_t max_que
 GuardedFileSystem::~GuardedFileSystem() { queue_->Stop(); }
 
 void GuardedFileSystem::BindLoopThread() { queue_->Start(); }
+void GuardedFileSystem::OpenCachedFilesOnLoop(const std::string& directory) {
+  struct statfs system {};
+  opens_cached_ = statfs(directory.c_str(), &system) == 0 &&
+                  (system.f_type == EXT4_SUPER_MAGIC || system.f_type == XFS_SUPER_MAGIC);
+}
 void GuardedFileSystem::CheckInvariants() const { queue_->CheckInvariants(); }
 void GuardedFileSystem::SetTimeout(absl::Duration timeout) { queue_->SetTimeout(timeout); }
 bool GuardedFileSystem::Flush() { return queue_->Flush({.all = true}); }
@@ -140,7 +159,8 @@ absl::Status GuardedFileSystem::status() const { return queue_->status(); }
 void GuardedFileSystem::Reset() { queue_->Reset(); }
 void GuardedFileSystem::SetWriteBehind(bool allowed) { queue_->SetWriteBehind(allowed); }
 
-// Files are created, renamed and removed after all queued writes, so a killed process leaves no segment after a gap.
+// Files are created, renamed and removed after the queued writes in their directory, so a killed process leaves no
+// segment after a gap.
 absl::StatusOr<std::unique_ptr<storage::File>> GuardedFileSystem::Open(const std::string& path,
                                                                        storage::OpenMode mode) {
   auto opened = std::make_shared<OpenFile>();
@@ -152,6 +172,10 @@ absl::StatusOr<std::unique_ptr<storage::File>> GuardedFileSystem::Open(const std
     SYNOD_ASSIGN_OR_RETURN(opened->identity, IdentityOf(*opened->file, opened->path));
     return absl::OkStatus();
   };
+  // With more busy partitions than cached descriptors, each append opens its segment.
+  if (opens_cached_ && mode != storage::OpenMode::kCreate && queue_->on_loop() && queue_->MayOvertake() &&
+      OpensWithoutWaiting(path) && work().ok())
+    return file;
   SYNOD_RETURN_IF_ERROR(mode == storage::OpenMode::kCreate ? queue_->Change({path}, std::move(opened), std::move(work))
                                                            : queue_->Query(path, {}, std::move(work)));
   return file;

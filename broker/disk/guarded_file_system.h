@@ -32,6 +32,9 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
 
   // Makes the calling thread the loop. Until then every call goes directly to `base`. Once.
   void BindLoopThread();
+  // Lets the loop itself open an existing file whose whole path the kernel has cached, if `directory` is on ext4 or
+  // XFS. Before other threads open files.
+  void OpenCachedFilesOnLoop(const std::string& directory);
   void CheckInvariants() const;
 
   void SetTimeout(absl::Duration timeout) override;
@@ -61,6 +64,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
  private:
   storage::FileSystem* const base_;
   const std::shared_ptr<DiskQueue> queue_;  // shared with the open files
+  bool opens_cached_ = false;
 };
 
 }  // namespace synod::broker::disk

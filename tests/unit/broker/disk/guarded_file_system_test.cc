@@ -123,6 +123,24 @@ TEST_F(GuardedFileSystemTest, StalledWritesAreReadableThroughEveryDescriptor) {
   EXPECT_FALSE(guard_->busy());
 }
 
+TEST_F(GuardedFileSystemTest, ANewFileDoesNotWaitForWritesInOtherDirectories) {
+  ASSERT_TRUE(guard_->CreateDirectory(Path("other")).ok());
+  disk_.Block(Call::kWrite);
+  guard_->SetTimeout(absl::Seconds(30));
+  Write(3, "new");
+  EXPECT_EQ(guard_->Open(Path("other/b"), OpenMode::kCreate).status(), absl::OkStatus());
+}
+
+TEST_F(GuardedFileSystemTest, ACachedOpenSeesQueuedWritesAndFailures) {
+  guard_->OpenCachedFilesOnLoop(directory_);
+  disk_.Block(Call::kWrite);
+  Write(3, "new");
+  EXPECT_EQ(storage::ReadWhole(Open("a", OpenMode::kRead).get()).value(), "oldnew");
+  Hang(Call::kWrite);
+  ASSERT_TRUE(absl::IsDeadlineExceeded(file_->Sync()));
+  EXPECT_FALSE(guard_->Open(Path(), OpenMode::kRead).ok());
+}
+
 TEST_F(GuardedFileSystemTest, OtherThreadsWaitForAStalledWriteAlsoUnderANewName) {
   ASSERT_TRUE(guard_->Rename(Path(), Path("b")).ok());
   disk_.Block(Call::kWrite);
