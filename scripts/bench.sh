@@ -3,7 +3,7 @@
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
 #       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
-#       measures the brokers: throughput, latency, offset commits, transactions, idle cost and failover; and beside Apache Kafka 4
+#       measures the brokers: throughput, latency, keyed and sustained loads, offset commits, transactions, idle cost and failover; and beside Apache Kafka 4
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
 #       measures backups under write load: duration, write latency and server memory
 #   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]
@@ -28,7 +28,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
-  kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver) ;;
+  kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver slow_sync) ;;
   console) programs=(synod-coordinator synod-broker) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;

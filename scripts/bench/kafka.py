@@ -1,5 +1,6 @@
 """`scripts/bench.sh kafka`: benchmarks three coordinators and three brokers on this machine. docs/benchmarks.md describes the method."""
 import argparse
+import contextlib
 import json
 import os
 import shutil
@@ -13,6 +14,7 @@ import kafka_aborted
 import kafka_comparison
 import kafka_floors
 import kafka_join
+import kafka_keyed
 import kafka_partitions
 import kafka_transactions
 import machine
@@ -20,13 +22,15 @@ from apache_kafka import ApacheKafka
 from ensembles import maven_class_path
 from machine import BenchError
 
-ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted", "join"]
+ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted", "join",
+        "keyed", "sustained"]
 
 
 class Cluster:
     """By scripts/cluster.sh, which ends what it started and nothing else."""
 
-    def __init__(self, data, bin_directory):
+    def __init__(self, data, bin_directory, settings=()):
+        self.settings = settings
         self.directory = os.path.join(data, "brokers")
         self.environment = {**os.environ, "SYNOD_BIN_DIR": bin_directory}
 
@@ -42,6 +46,7 @@ class Cluster:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def start_fresh(self, *settings, secure=False, brokers=3):
+        settings = (*self.settings, *settings)
         self.prepare()
         self.call("up", "--brokers", brokers, *(["--secure"] if secure else []), *(word for setting in settings for word in ("--broker-set", setting)))
 
@@ -218,6 +223,13 @@ class Bench:
         synod.prepare()
         return kafka_comparison.table(columns, {mode: machine.median([floor[mode] for floor in floors]) for mode in floors[0]})
 
+    def keyed_phase(self, row):
+        bench = kafka_keyed.KeyedBench(self.options, self.kafka_class_path(), lambda *more: Cluster(self.options.data, *more), self.raw)
+        with contextlib.closing(bench):
+            table = row(bench)
+        self.cluster.prepare()
+        return table
+
     def kafka_class_path(self):
         o = self.options
         return maven_class_path("bench/apache_kafka", f"kafka-server-{o.kafka}", o.bin, f"-Dkafka.version={o.kafka}")
@@ -315,7 +327,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval and join; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval, join and keyed; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
@@ -325,14 +337,21 @@ def parse(arguments):
     parser.add_argument("--aborted", type=int, default=100_000, help="transactions in the row aborted (%(default)s)")
     parser.add_argument("--members", type=int, default=1000, help="members in the row join, each with ten partitions (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka to compare with (%(default)s)")
-    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions, interval and join")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions, interval, join, keyed and sustained")
+    parser.add_argument("--systems", type=lambda text: text.split(","), metavar="LIST",
+                        help=f"what the rows keyed and sustained compare ({','.join(kafka_keyed.SYSTEMS)}; old needs --old-bin)")
+    parser.add_argument("--old-bin", type=os.path.realpath, metavar="DIR", help="the programs of an earlier release")
+    parser.add_argument("--keyed-partitions", type=lambda text: sorted(set(map(int, text.split(",")))), metavar="LIST",
+                        help="partitions in the row keyed (6,100,1000,5000; --quick: 100)")
+    parser.add_argument("--minutes", type=float, help="duration of the row sustained (10; --quick: 0.2)")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
                         help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
     parser.add_argument("--warm-up", type=float, help="seconds of load before Apache Kafka is measured (60; --quick: 10)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
-    for key, usual, quick in (("rounds", 3, 1), ("trials", 10, 2), ("seconds", 10, 4), ("warm_up", 60, 10)):
+    for key, usual, quick in (("rounds", 3, 1), ("trials", 10, 2), ("seconds", 10, 4), ("warm_up", 60, 10), ("minutes", 10, 0.2),
+                              ("keyed_partitions", [6, 100, 1000, 5000], [100])):
         if getattr(o, key) is None:
             setattr(o, key, quick if o.quick else usual)
     o.rows = o.rows.split(",")
@@ -340,6 +359,10 @@ def parse(arguments):
         parser.error(f"no such row: {', '.join(sorted(unknown))}")
     if unknown := set(o.shapes) - set(kafka_comparison.SHAPE_NAMES):
         parser.error(f"no such shape: {', '.join(sorted(unknown))}; choose from {', '.join(kafka_comparison.SHAPE_NAMES)}")
+    available = [name for name in kafka_keyed.SYSTEMS if (name != "old" or o.old_bin) and not (o.only and name in ("kafka", "flushing"))]
+    o.systems = o.systems or available
+    if unknown := set(o.systems) - set(available):
+        parser.error(f"cannot measure {', '.join(sorted(unknown))}; with these options, choose from {', '.join(available)}")
     o.data, o.bin = os.path.realpath(o.data), os.path.realpath(o.bin)
     return o
 
@@ -360,7 +383,9 @@ def main():
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
         phases = {"transactions": bench.transactions_phase, "aborted": bench.aborted_phase, "interval": bench.interval_phase,
-                  "join": bench.join_phase, "compare": bench.comparison_phase}
+                  "join": bench.join_phase, "compare": bench.comparison_phase,
+                  "keyed": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.keyed),
+                  "sustained": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.sustained)}
         tables = [phase() for row, phase in phases.items() if row in o.rows]
     finally:
         bench.cluster.stop()

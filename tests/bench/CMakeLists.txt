@@ -18,3 +18,5 @@ target_link_libraries(bare_server PRIVATE synod_flags absl::strings absl::str_fo
 
 # Load by Kafka's protocol: scripts/bench.sh kafka.
 add_subdirectory(kafka)
+add_library(slow_sync MODULE EXCLUDE_FROM_ALL slow_sync.cc)
+set_target_properties(slow_sync PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache Kafka's server, for scripts/bench.sh kafka. -->
+<!-- Apache Kafka's server and the keyed load, for scripts/bench.sh kafka. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>synod.bench</groupId>
