@@ -60,8 +60,8 @@ set(slow_libraries consensus tree statemachine storage service server cli client
 # of the second list are slow for their size, not for their threads.
 set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Histories/EveryCall.*/3" "Histories/EveryCall.*/4"
   "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
-  "FaultPlan.FaultsThatAreLeftOut*")
-set(not_repeated_thread "LogCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
+  "FaultPlan.FaultsThatAreLeftOut*" "WalCrash.B29EveryCall*")
+set(not_repeated_thread "LogCrash.*" "WalCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
 

@@ -33,7 +33,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       directory_(files, std::move(path), recovered),
       purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
       segments_(&directory_, &settings_, std::move(recovered.state)),
-      syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset) {}
+      syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset, recovered.clean) {}
 
 absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {
   if (!batch.transactional() || transactions().used()) return absl::OkStatus();
@@ -56,7 +56,7 @@ absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, std::string_vie
   absl::Status status =
       roll_at ? segments_.WriteToNewSegment(*roll_at, head, body) : segments_.WriteToActive(head, body);
   if (absl::IsResourceExhausted(status)) space->OnAppendFailed(status);
-  if (status.ok() && roll_at && segments_.size() > 1) syncer_.WantCheckpoint();
+  if (status.ok() && roll_at && segments_.size() > 1) syncer_.RequireCheckpoint();
   return status;
 }
 

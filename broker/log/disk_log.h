@@ -47,8 +47,13 @@ class DiskLog final : public PartitionLog {
 
   absl::StatusOr<SyncWork> BeginSync() override { return syncer_.BeginSync(); }
   absl::Status FinishSync(const SyncWork& work) override { return syncer_.FinishSync(work); }
+  std::optional<uint64_t> shareable_bytes() const override { return syncer_.shareable_bytes(); }
+  std::optional<SyncPoint> BeginSharedSync() override { return syncer_.BeginSharedSync(); }
+  void FinishSharedSync(const SyncPoint& point) override { syncer_.OnSynced(point); }
+  bool checkpoint_due() const override { return syncer_.CheckpointIsDue(); }
   int64_t synced_offset() const override { return syncer_.synced_offset(); }
   void WantCheckpoint() override { syncer_.WantCheckpoint(); }
+  bool RequireDurableDirectory() override { return syncer_.RequireDurableDirectory(); }
 
   absl::AnyInvocable<void()> LoadMissing(size_t ahead) override { return missing_.Load(ahead); }
   int64_t start_offset() const override { return state().start_offset; }

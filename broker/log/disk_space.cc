@@ -20,6 +20,7 @@ constexpr uint64_t kDiskBlockBytes = 4096;
 
 void DiskSpace::Watch(std::string directory) {
   directory_ = std::move(directory);
+  has_ballast_ = false;  // a replay may have deleted it
   Poll();
 }
 

@@ -13,6 +13,8 @@
 
 namespace synod::broker::log {
 
+inline constexpr char kBallastFile[] = "/disk.reserve";
+
 // Loop thread only.
 class DiskSpace {
  public:
@@ -44,7 +46,7 @@ class DiskSpace {
   bool Measure();
   void BecomeFull(std::string_view why);
   void RestoreBallast();
-  std::string BallastPath() const { return directory_ + "/disk.reserve"; }
+  std::string BallastPath() const { return directory_ + kBallastFile; }
 
   storage::FileSystem* const file_system_;
   std::string directory_;

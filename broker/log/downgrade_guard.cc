@@ -13,9 +13,25 @@
 
 namespace synod::broker::log {
 
+std::string WithReplayGuard(std::string_view properties, bool guarded) {
+  const std::string line = absl::StrCat("broker.id=", kReplayNotice);
+  std::string text = absl::StrReplaceAll(Sv(properties), {{line + "\n", ""}, {line, ""}});
+  if (guarded) absl::StrAppend(&text, text.ends_with('\n') ? "" : "\n", line, "\n");
+  return text;
+}
+
+absl::Status SetReplayGuard(storage::FileSystem* file_system, const std::string& log_dir, bool guarded) {
+  const absl::StatusOr<std::string> text = ReadOrFail(file_system, log_dir + kMetaProperties);
+  if (absl::IsNotFound(text.status())) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(text.status());
+  if (absl::StrContains(*text, kReplayNotice) == guarded) return absl::OkStatus();
+  return ReplaceFile(file_system, log_dir + kMetaProperties, WithReplayGuard(*text, guarded), /*durable=*/false);
+}
+
 std::string WithDowngradeGuard(std::string_view properties) {
-  return absl::StrCat(absl::StrReplaceAll(Sv(properties), {{"broker.id", kGuardedBrokerIdKey}}),
-                      properties.ends_with('\n') ? "" : "\n", "broker.id=", kDowngradeNotice, "\n");
+  std::string text = absl::StrReplaceAll(WithReplayGuard(properties, false), {{"broker.id", kGuardedBrokerIdKey}});
+  absl::StrAppend(&text, text.ends_with('\n') ? "" : "\n", "broker.id=", kDowngradeNotice, "\n");
+  return WithReplayGuard(text, absl::StrContains(Sv(properties), kReplayNotice));
 }
 
 absl::Status DowngradeGuard::Raise(storage::FileSystem* file_system, const std::string& partition_directory) {

@@ -16,6 +16,15 @@ inline constexpr char kMetaProperties[] = "/meta.properties";
 inline constexpr char kGuardedBrokerIdKey[] = "synod.broker.id";
 inline constexpr char kDowngradeNotice[] = "this directory needs Synod 0.3 or later";
 
+// A further line while the directory has a write-ahead log, which releases before 0.4 would not replay.
+inline constexpr char kReplayNotice[] = "start and stop Synod 0.4 or later to replay the write-ahead log";
+
+// A meta.properties with or without that line.
+std::string WithReplayGuard(std::string_view properties, bool guarded);
+// The same for the file of a log directory, if it has one. After a shortage the call can be repeated. It is durable
+// after a sync of the directory.
+absl::Status SetReplayGuard(storage::FileSystem* file_system, const std::string& log_dir, bool guarded);
+
 // The guarded form of an unguarded meta.properties.
 std::string WithDowngradeGuard(std::string_view properties);
 

@@ -87,7 +87,9 @@ absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status
   if (status.ok() && plan.removed_markers && plan.purged_offset != purged_.value())
     status = absl::AbortedError("the purged offset changed during the pass");
   if (status.ok()) {
-    status = RaisePurgedOffset(plan);
+    if (std::ranges::any_of(plan.groups, &CompactionGroup::changed))
+      status = directory_.files()->ReleaseFromWal(directory_.path());
+    if (status.ok()) status = RaisePurgedOffset(plan);
     if (!status.ok() && !IsShortage(status)) return status;
   }
   if (status.ok()) return AsFatal(Install(plan));

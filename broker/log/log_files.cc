@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/shortage.h"
+#include "broker/log/wal/write_ahead_log.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -27,6 +28,10 @@ void LogFiles::Poll() {
     OnOutOfDescriptors();
     StartRemoval(removal);
   }
+}
+
+absl::Status LogFiles::ReleaseFromWal(const std::string& partition_directory) {
+  return wal_ == nullptr ? absl::OkStatus() : wal_->Release(partition_directory);
 }
 
 std::shared_ptr<storage::File> LogFiles::Find(uint64_t id) const {
@@ -84,9 +89,9 @@ absl::Status LogFiles::Discard(const std::string& directory) {
   std::string discarded = NewDiscardedPath(storage::DirectoryOf(directory));
   const absl::Status renamed = file_system_->Rename(directory, discarded);
   // A full disk may have no room for the new name.
-  if (absl::IsResourceExhausted(renamed)) return RemoveTree(&loop_file_system_, directory);
-  SYNOD_RETURN_IF_ERROR(renamed);
-  RemoveLater(std::move(discarded));
+  SYNOD_RETURN_IF_ERROR(absl::IsResourceExhausted(renamed) ? RemoveTree(&loop_file_system_, directory) : renamed);
+  if (wal_ != nullptr) wal_->OnDeleted(directory);
+  if (renamed.ok()) RemoveLater(std::move(discarded));
   return absl::OkStatus();
 }
 

@@ -21,12 +21,14 @@
 
 namespace synod::broker::log {
 
+class WriteAheadLog;
+
 // Loop thread only. Outlives the logs that use it.
 class LogFiles {
  public:
-  // Ten thousand partitions must not need ten thousand descriptors. The cache of open files holds an eighth of the
+  // Partitions must not need a descriptor each. The cache of open files holds an eighth of the
   // process's limit, and at most this many.
-  static constexpr size_t kMaxOpen = 1000;
+  static constexpr size_t kMaxOpen = 20000;
 
   // `worker` removes files, which takes long when they are large; null: the caller's thread does. `guard` is that
   // of the file system, if it has one. All must outlive this object.
@@ -43,6 +45,11 @@ class LogFiles {
   size_t max_open() const { return max_open_; }
   Executor* worker() const { return worker_; }
   StallGuard* guard() const { return guard_; }
+  // Null: the directory has none.
+  WriteAheadLog* wal() const { return wal_; }
+  void set_wal(WriteAheadLog* wal) { wal_ = wal; }
+  // See WriteAheadLog::Release.
+  absl::Status ReleaseFromWal(const std::string& partition_directory);
   // Records that wait to be sent from their file keep it open, so each holds one of these. Null: too many do.
   std::shared_ptr<const void> TakeSendSlot() const {
     return static_cast<size_t>(send_slots_.use_count()) <= max_open_ / 2 ? send_slots_ : nullptr;
@@ -97,6 +104,7 @@ class LogFiles {
   DowngradeGuard downgrade_guard_;
   Executor* const worker_;
   StallGuard* const guard_;
+  WriteAheadLog* wal_ = nullptr;
   const size_t max_open_;
   const std::shared_ptr<const void> send_slots_ = std::make_shared<char>();
   uint64_t last_id_ = 0;

@@ -111,7 +111,7 @@ absl::Status LogReader::RecordDamage(const Place& place) {
   SLOG_ERROR("{}: offsets {} to {} are corrupt", directory_.PathOf(segments_[i].LogName()), damage.from, damage.to - 1);
   segments_.AddDamage(damage);
   syncer_.OnChanged();
-  syncer_.WantCheckpoint();
+  syncer_.RequireCheckpoint();
   return DamageStatus(damage);
 }
 

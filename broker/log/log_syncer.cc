@@ -9,6 +9,7 @@
 #include "broker/log/invariant.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
+#include "broker/log/wal/write_ahead_log.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
@@ -21,10 +22,11 @@ constexpr uint64_t kCheckpointBytes = 16 << 20;
 }  // namespace
 
 LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64_t synced_offset,
-                     int64_t checkpoint_offset)
+                     int64_t checkpoint_offset, bool clean)
     : directory_(directory),
       segments_(segments),
-      synced_offset_(synced_offset),
+      synced_{.offset = synced_offset},
+      flushed_offset_(synced_offset),
       checkpoint_{.end_offset = checkpoint_offset} {
   const LogState& state = segments_->state();
   // Recovery found records after the checkpoint.
@@ -35,6 +37,8 @@ LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64
   }
   const ptrdiff_t tail = state.SegmentOf(checkpoint_offset - 1);
   if (tail >= 0) checkpoint_.tail = state.segments[static_cast<size_t>(tail)].base_offset;
+  // A compacted segment gets its name after the checkpoint that lists it.
+  if (clean && state.cleaned_offset <= checkpoint_.tail) synced_ = End();
   UnloadIndexIfIdle();
 }
 
@@ -45,20 +49,59 @@ int64_t LogSyncer::RecoveryTail() const {
 
 absl::Status LogSyncer::Verify() const {
   const LogState& state = segments_->state();
-  SYNOD_VERIFY(synced_offset_ <= state.end_offset, "synced offset ", synced_offset_, ", end offset ", state.end_offset);
+  SYNOD_VERIFY(synced_.offset <= state.end_offset, "synced offset ", synced_.offset, ", end offset ", state.end_offset);
   return state.Verify();
 }
 
 void LogSyncer::CheckInvariants() const {
-  SYNOD_CHECK_LE(synced_offset_, segments_->state().end_offset);
+  SYNOD_CHECK_LE(synced_.offset, segments_->state().end_offset);
+  SYNOD_CHECK(flushed_offset_ <= synced_.offset && synced_.offset <= std::max(flushed_offset_, shared_offset_));
   SYNOD_CHECK_LE(checkpoint_.version, version_);
   if (checkpoint_pending_) SYNOD_CHECK(checkpoint_.version <= pending_.version && pending_.version <= version_);
 }
 
 void LogSyncer::OnTruncated() {
-  ++generation_;
   directory_->MarkDirectoryUnsynced();
-  synced_offset_ = std::min(synced_offset_, segments_->state().end_offset);
+  synced_ = {.offset = std::min(synced_.offset, segments_->state().end_offset), .cut = synced_.cut + 1};
+  flushed_offset_ = std::min(flushed_offset_, synced_.offset);
+}
+
+PartitionLog::SyncPoint LogSyncer::End() const {
+  if (segments_->empty()) return {.offset = segments_->state().end_offset, .cut = synced_.cut};
+  return {segments_->state().end_offset, segments_->active().base_offset, segments_->active().bytes, synced_.cut};
+}
+
+void LogSyncer::OnSynced(const PartitionLog::SyncPoint& point) {
+  if (point.cut == synced_.cut && point.offset > synced_.offset) synced_ = point;
+}
+
+void LogSyncer::OnFlushed(const PartitionLog::SyncPoint& point) {
+  OnSynced(point);
+  flushed_offset_ = std::max(flushed_offset_, point.offset);
+  if (shared_offset_ < 0 || shared_offset_ > flushed_offset_) return;
+  shared_offset_ = -1;
+  directory_->files()->wal()->OnFlushed(directory_->path());
+}
+
+std::optional<uint64_t> LogSyncer::shareable_bytes() const {
+  if (directory_required_ || (checkpoint_required_ && CheckpointIsDue())) return std::nullopt;
+  const PartitionLog::SyncPoint end = End();
+  if (end.offset == synced_.offset) return 0;
+  if (synced_.segment < 0 || synced_.segment != end.segment) return std::nullopt;
+  return end.position - synced_.position;
+}
+
+// The bytes are read back, usually from the disk queue, so an append need not know how it will be synced.
+std::optional<PartitionLog::SyncPoint> LogSyncer::BeginSharedSync() {
+  const PartitionLog::SyncPoint end = End();
+  if (end.offset == synced_.offset) return end;
+  const absl::StatusOr<std::shared_ptr<storage::File>> file = directory_->Open(segments_->active());
+  if (!file.ok() || !Verify().ok()) return std::nullopt;
+  const WalEntry entry{.topic_id = segments_->state().topic_id, .segment = end.segment, .position = synced_.position};
+  if (!directory_->files()->wal()->Add(directory_->path(), entry, file->get(), end.position - entry.position))
+    return std::nullopt;
+  shared_offset_ = end.offset;
+  return end;
 }
 
 void LogSyncer::UnloadIndexIfIdle() {
@@ -83,7 +126,7 @@ bool LogSyncer::CheckpointIsDue() const {
 
 void LogSyncer::CollectFiles(PartitionLog::SyncWork* work) const {
   const SegmentList& segments = *segments_;
-  for (size_t i = segments.size(); i > 0 && segments.EndOf(i - 1) > synced_offset_; --i) {
+  for (size_t i = segments.size(); i > 0 && segments.EndOf(i - 1) > flushed_offset_; --i) {
     const Segment& segment = segments[i - 1];
     // A sync holds at most one descriptor for each log.
     std::shared_ptr<storage::File> file = i == segments.size() ? directory_->files()->Find(segment.file_id) : nullptr;
@@ -110,7 +153,7 @@ absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
   work->paths.push_back(std::move(path));
   work->checkpoint = checkpoint_pending_ = true;
   pending_ = CheckpointOf(segments_->state());
-  checkpoint_wanted_ = false;
+  checkpoint_wanted_ = checkpoint_required_ = false;
   bytes_since_checkpoint_ = 0;
   return absl::OkStatus();
 }
@@ -120,10 +163,9 @@ absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
   work.file_system = directory_->files()->file_system();
   // An error would fail the whole directory. The owner finds the same when it is told of this sync.
   if (!Verify().ok()) return work;
-  work.end_offset = segments_->state().end_offset;
-  work.cut = generation_;
+  work.end = End();
   CollectFiles(&work);
-  if (work.empty() && !CheckpointIsDue()) return work;
+  if (work.empty() && !CheckpointIsDue() && !directory_required_) return work;
   SYNOD_RETURN_IF_ERROR(CollectNames(&work));
   if (CheckpointIsDue()) {
     // Records do not wait for a checkpoint that does not fit: it stays due.
@@ -136,8 +178,9 @@ absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
 
 absl::Status LogSyncer::FinishSync(const PartitionLog::SyncWork& work) {
   const bool checkpoint = std::exchange(checkpoint_pending_, false) && work.checkpoint;
-  if (work.cut != generation_) return absl::OkStatus();
-  synced_offset_ = std::max(synced_offset_, work.end_offset);
+  if (work.end.cut != synced_.cut) return absl::OkStatus();
+  OnFlushed(work.end);
+  if (!work.directories.empty()) OnDirectorySynced();
   if (!checkpoint) return absl::OkStatus();
   const WriteBehind write_behind(directory_->files()->guard());
   // If a crash loses the rename, the previous checkpoint is still valid.
@@ -163,10 +206,14 @@ absl::Status LogSyncer::SyncNow() {
   work.files.clear();
   for (const std::string& path : work.paths) SYNOD_RETURN_IF_ERROR(SyncPath(file_system, path));
   for (const std::string& directory : work.directories) SYNOD_RETURN_IF_ERROR(file_system->SyncDirectory(directory));
+  if (const WriteAheadLog* const wal = directory_->files()->wal()) SYNOD_RETURN_IF_ERROR(wal->status());
   directory_->MarkCollected();
   // This supersedes a sync in flight.
-  ++generation_;
-  synced_offset_ = segments_->state().end_offset;
+  ++synced_.cut;
+  synced_ = End();
+  flushed_offset_ = synced_.offset;
+  OnFlushed(synced_);
+  OnDirectorySynced();
   return absl::OkStatus();
 }
 
@@ -189,14 +236,14 @@ absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
   }
   SYNOD_RETURN_IF_ERROR(status);
   SetCheckpoint(CheckpointOf(state));
-  checkpoint_wanted_ = false;
+  checkpoint_wanted_ = checkpoint_required_ = false;
   bytes_since_checkpoint_ = 0;
   return absl::OkStatus();
 }
 
 absl::Status LogSyncer::Close() {
   SYNOD_RETURN_IF_ERROR(Verify());
-  if (synced_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
+  if (flushed_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
     SYNOD_RETURN_IF_ERROR(SyncNow());
   }
   return CheckpointIsCurrent() ? absl::OkStatus() : WriteCheckpoint();

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,16 +17,18 @@
 namespace synod::broker::log {
 
 // Loop thread only. Invariants:
-// - Everything below synced_offset() is on the disk.
+// - Everything below synced_offset() is on the disk, in the segments or in the write-ahead log. A checkpoint covers
+//   only what is synced in the segments.
 // - A sync that began before a truncation advances nothing: other data may have replaced what it covered.
 // - The checkpoint on the disk only moves to later versions of the state. Whoever changes the state calls OnChanged.
 class LogSyncer {
  public:
-  // Both pointers must outlive it. The offsets are those that recovery found.
-  LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64_t synced_offset, int64_t checkpoint_offset);
+  // Both pointers must outlive it. The rest is what recovery found.
+  LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64_t synced_offset, int64_t checkpoint_offset,
+            bool clean);
   LogSyncer(const LogSyncer&) = delete;
 
-  int64_t synced_offset() const { return synced_offset_; }
+  int64_t synced_offset() const { return synced_.offset; }
   // The end of the log when the checkpoint on the disk was written; -1 without a checkpoint.
   int64_t checkpoint_offset() const { return checkpoint_.end_offset; }
   // The base offset of that checkpoint's last segment; -1 if it has none.
@@ -44,14 +47,22 @@ class LogSyncer {
   }
   // After a truncation that deleted no segment: leaves the rest of the work to the next sync.
   void OnTruncated();
-  // The next sync writes a checkpoint if the state has changed.
+  // The next BeginSync writes a checkpoint if the state has changed.
   void WantCheckpoint() { checkpoint_wanted_ = true; }
+  // The same, and no sync is shared until then.
+  void RequireCheckpoint() { checkpoint_wanted_ = checkpoint_required_ = true; }
+  // See PartitionLog.
+  bool RequireDurableDirectory() { return !(directory_required_ = !directory_durable_); }
   // Frees the active index if the checkpoint holds a current copy.
   void UnloadIndexIfIdle();
 
   // ---- syncing on another thread: see PartitionLog ----
   absl::StatusOr<PartitionLog::SyncWork> BeginSync();
   absl::Status FinishSync(const PartitionLog::SyncWork& work);
+  std::optional<uint64_t> shareable_bytes() const;
+  std::optional<PartitionLog::SyncPoint> BeginSharedSync();
+  void OnSynced(const PartitionLog::SyncPoint& point);
+  bool CheckpointIsDue() const;
 
   // ---- syncing on the calling thread ----
   absl::Status SyncNow();
@@ -71,21 +82,30 @@ class LogSyncer {
   Checkpoint CheckpointOf(const LogState& state) const;
   void SetCheckpoint(const Checkpoint& checkpoint);
   bool CheckpointIsCurrent() const { return checkpoint_.version == version_; }
-  bool CheckpointIsDue() const;
+  PartitionLog::SyncPoint End() const;
+  void OnDirectorySynced() {
+    directory_durable_ = true;
+    directory_required_ = false;
+  }
+  void OnFlushed(const PartitionLog::SyncPoint& point);
   absl::Status BeginCheckpoint(PartitionLog::SyncWork* work);
   void CollectFiles(PartitionLog::SyncWork* work) const;
   absl::Status CollectNames(PartitionLog::SyncWork* work) const;
 
   PartitionDirectory* const directory_;
   SegmentList* const segments_;
-  int64_t synced_offset_;
-  uint64_t generation_ = 0;                 // a sync counts only in the generation in which it began
+  PartitionLog::SyncPoint synced_;
+  int64_t flushed_offset_;                  // below it, the segments themselves are synced
+  int64_t shared_offset_ = -1;              // the end of the last entry in the write-ahead log; -1: that is flushed
   uint64_t version_ = 0;                    // counts changes of the state
   Checkpoint checkpoint_;                   // on the disk
   Checkpoint pending_;                      // in checkpoint.new, while checkpoint_pending_
   std::vector<std::string> unused_blocks_;  // files of the aborted index that the newest checkpoint does not name
   bool checkpoint_pending_ = false;
   bool checkpoint_wanted_ = false;
+  bool checkpoint_required_ = false;
+  bool directory_durable_ = checkpoint_.end_offset >= 0;
+  bool directory_required_ = false;
   uint64_t bytes_since_checkpoint_ = 0;
 };
 

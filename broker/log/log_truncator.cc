@@ -68,6 +68,7 @@ absl::StatusOr<std::optional<LogState>> LogTruncator::Prepare(int64_t offset, bo
   SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
   SYNOD_ASSIGN_OR_RETURN(LogState next, StateTruncatedTo(offset));
   SYNOD_RETURN_IF_ERROR(next.Verify());
+  SYNOD_RETURN_IF_ERROR(directory_.files()->ReleaseFromWal(directory_.path()));
   // The checkpoint must not cover data that is about to be removed. After a crash halfway, recovery finds some of that
   // data after the checkpoint, as if the truncation had not begun. If no segment remains, only the checkpoint has the
   // next offset.
@@ -182,6 +183,7 @@ absl::Status LogTruncator::ResetTo(int64_t offset) {
   next.topic_id = segments_.state().topic_id;
   next.start_offset = next.end_offset = next.cleaned_offset = offset;
   SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
+  SYNOD_RETURN_IF_ERROR(directory_.files()->ReleaseFromWal(directory_.path()));
   // After a crash, recovery deletes the old segments because the checkpoint does not list them.
   SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
   segments_.Reset(std::move(next));
@@ -205,7 +207,7 @@ absl::Status LogTruncator::DeleteOldest(size_t count) {
 
 absl::Status LogTruncator::DeleteFirst(size_t count) {
   SYNOD_RETURN_IF_ERROR(segments_.VerifyDeletable(count));
-  syncer_.WantCheckpoint();
+  syncer_.RequireCheckpoint();
   syncer_.OnChanged();
   // Recovery needs the segment in which the checkpoint ends; with no segment at all, it needs the checkpoint's offset.
   const int64_t tail = syncer_.RecoveryTail();

@@ -69,6 +69,7 @@ absl::Status PrepareDirectory(LogFiles* files, const std::string& path, const To
 absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string path,
                                                       const TopicId& topic_id, const TopicSettings& settings,
                                                       bool clean, int64_t now_ms) {
+  SYNOD_RETURN_IF_ERROR(files->ReleaseFromWal(path));
   SYNOD_RETURN_IF_ERROR(PrepareDirectory(files, path, topic_id));
   SYNOD_ASSIGN_OR_RETURN(const std::string purged, ReadSmallFile(files->loop_file_system(), path, kPurgedOffsetName));
   absl::StatusOr<Recovered> recovered = Recover(files, path, topic_id, settings, clean, now_ms);

@@ -129,26 +129,43 @@ class PartitionLog {
   // after may bring them back.
   virtual absl::Status RaiseStart(int64_t offset) = 0;
 
-  // ---- syncing (SyncQueue calls these) ----
+  // ---- syncing (GroupCommit calls these) ----
+  // Where the log ended when a sync began.
+  struct SyncPoint {
+    int64_t offset = 0;
+    int64_t segment = -1;  // the base offset of the active one; -1: none, or its name may not be durable
+    uint64_t position = 0;
+    uint64_t cut = 0;  // how often the log had been truncated: a sync covers nothing written after a later cut
+  };
   // What one sync covers.
   struct SyncWork {
     std::vector<std::shared_ptr<storage::File>> files;  // to be synced, in any order, on any thread
     std::vector<std::string> paths;                     // as well, by SyncPath: files that are not held open meanwhile
     std::vector<std::string> directories;               // as well, by file_system->SyncDirectory
     storage::FileSystem* file_system = nullptr;
-    int64_t end_offset = 0;
-    uint64_t cut = 0;         // how often the log had been truncated: a sync covers nothing written after a later cut
+    SyncPoint end;
     bool checkpoint = false;  // a new checkpoint is among the files
     bool empty() const { return files.empty() && paths.empty() && directories.empty(); }
   };
   // At most one at a time; then FinishSync on the loop once all of it is synced.
   virtual absl::StatusOr<SyncWork> BeginSync() = 0;
   virtual absl::Status FinishSync(const SyncWork& work) = 0;
+  // The bytes that are not synced, if the write-ahead log can stand in for their sync: they are all in the active
+  // segment, and its name is durable.
+  virtual std::optional<uint64_t> shareable_bytes() const = 0;
+  // Adds them to the write-ahead log's frame; nullopt: they are not at hand. It may overlap BeginSync.
+  virtual std::optional<SyncPoint> BeginSharedSync() = 0;
+  virtual void FinishSharedSync(const SyncPoint& point) = 0;
+  // BeginSync would write one.
+  virtual bool checkpoint_due() const = 0;
   // Everything below is on the disk. What this replica may say it has (B6).
   virtual int64_t synced_offset() const = 0;
   // The next sync also writes the checkpoint that makes the next Open quick, if the one on the disk is old. For many
   // logs at once, before a stop: ask each, SyncQueue::Sync each, then CloseCleanly has nothing left to do.
   virtual void WantCheckpoint() = 0;
+  // Whether the directory and its topic id survive a power failure. If not, the next sync sees to it, also without
+  // records.
+  virtual bool RequireDurableDirectory() = 0;
 
   // ---- reading ----
   // Nobody waits for the disk: Unavailable, from Read, FindTime and FindLargestTime, says that a part of what they need

@@ -67,6 +67,7 @@ class Recovery {
     if (current && indexed) {
       for (Segment& segment : out_.state.segments) segment.file_id = files_->NewId();
       out_.synced_offset = out_.state.end_offset;
+      out_.clean = true;
       return std::move(out_);
     }
     known_ = std::exchange(out_.state.segments, {});

@@ -31,6 +31,7 @@ struct Recovered {
   int64_t synced_offset = 0;       // known to be on the disk; what stands behind it may only be in the page cache
   int64_t checkpoint_offset = -1;  // where the log ended when the checkpoint on the disk was written; -1: there is none
   std::optional<int64_t> purged_offset = std::nullopt;  // from its own file, which Recover does not read
+  bool clean = false;  // it was closed in order, so its last segment is on the disk as it is in the page cache
 };
 
 // `clean`: the broker ended in order. Anything that contradicts it is treated as after a crash. Errors are those of the

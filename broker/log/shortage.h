@@ -2,9 +2,13 @@
 #pragma once
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
+
+// Before a sync that met one is tried again.
+inline constexpr absl::Duration kShortagePause = absl::Milliseconds(50);
 
 // The operation can be repeated later. A log that returns such an error is intact.
 inline bool IsShortage(const absl::Status& status) {

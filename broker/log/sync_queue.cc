@@ -6,16 +6,10 @@
 #include <utility>
 
 #include "absl/container/btree_map.h"
-#include "absl/time/time.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::log {
-namespace {
-
-constexpr absl::Duration kShortagePause = absl::Milliseconds(50);
-
-}  // namespace
 
 SyncQueue::SyncQueue(storage::SyncRunner* runner, LogFiles* files, Executor* loop,
                      absl::AnyInvocable<void(absl::Status)> on_fatal)
@@ -91,7 +85,7 @@ void SyncQueue::Run(std::list<Round>::iterator round) {
   // sync.
   const auto no_descriptor = std::make_shared<std::atomic<bool>>(false);
   const auto unless_deferred = [no_descriptor](const absl::Status& status) {
-    if (!storage::IsOutOfDescriptors(status)) return status;
+    if (!storage::IsOutOfDescriptors(status)) return AsFatal(status);
     no_descriptor->store(true);
     return absl::OkStatus();
   };
@@ -108,7 +102,7 @@ void SyncQueue::Run(std::list<Round>::iterator round) {
     for (const std::string& directory : entry.work.directories) directories.emplace(directory, entry.forgotten);
     // These are synced by the first attempt, and their descriptors are free for the second.
     for (const std::shared_ptr<storage::File>& file : std::exchange(entry.work.files, {})) {
-      works.push_back([file] { return file->Sync(); });
+      works.push_back([file] { return AsFatal(file->Sync()); });
     }
     for (const std::string& path : entry.work.paths) {
       works.push_back([file_system, path, unless_deferred] { return unless_deferred(SyncPath(file_system, path)); });

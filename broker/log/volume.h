@@ -2,9 +2,11 @@
 // other.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "coordinator/base/executor.h"
@@ -49,6 +51,20 @@ class WriteBehind {
   StallGuard* const guard_;
 };
 
+// Runs `work` for each number below `count`, possibly on several threads, and returns one of its errors.
+using ParallelFor = absl::Status (*)(size_t count, absl::FunctionRef<absl::Status(size_t)> work);
+inline absl::Status ForEachInTurn(size_t count, absl::FunctionRef<absl::Status(size_t)> work) {
+  absl::Status status;
+  for (size_t i = 0; i < count && status.ok(); ++i) status = work(i);
+  return status;
+}
+
+struct WalOptions {
+  uint64_t max_bytes = 0;         // with less than two files there is no write-ahead log
+  uint64_t file_bytes = 4 << 20;  // at least 1 KiB
+  uint64_t seed = 0;              // of the file ids. Clients must not know it, or their records could pass for frames
+};
+
 // All pointers outlive the node.
 struct Volume {
   std::string path;
@@ -60,6 +76,8 @@ struct Volume {
   // Whether `path` holds the directory that belongs there: it may be unmounted or exchanged (B24). The error tells the
   // operator what to do. Any thread, also several at once; waits for the disk.
   std::function<absl::Status()> verify = [] { return absl::OkStatus(); };
+  WalOptions wal = {};
+  ParallelFor parallel_for = ForEachInTurn;
 };
 
 }  // namespace synod::broker::log

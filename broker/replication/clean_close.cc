@@ -32,6 +32,7 @@ absl::Status CleanClose::CloseLogs() {
     parts_.for_each([&](Partition* partition) {
       if (status.ok() && partition->directory() == directory.get()) status = partition->log()->CloseCleanly();
     });
+    if (status.ok()) status = directory->syncs()->CloseWal(directory->path());
     if (status.ok() && parts_.none_postponed()) status = directory->MarkClean();
     first_error.Update(status);
   }

@@ -157,6 +157,7 @@ absl::Status DirectoryMoves::Prepare(Partition* partition, const Move& move) {
   const std::string path = move.target->PathOf(partition->name());
   if (move.target->files()->IsDirectory(path)) return absl::AlreadyExistsError(path + " exists");
   for (LogDirectory* const directory : {source, move.target}) {
+    SYNOD_RETURN_IF_ERROR(directory->log_files()->ReleaseFromWal(directory->PathOf(partition->name())));
     SYNOD_RETURN_IF_ERROR(directory->files()->CreateDirectories(directory->path() + kReadyFolder));
     SYNOD_RETURN_IF_ERROR(directory->files()->SyncDirectory(storage::DirectoryOf(directory->path() + kReadyFolder)));
   }

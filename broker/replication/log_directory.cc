@@ -8,6 +8,7 @@
 #include "broker/cluster/features.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
+#include "broker/log/wal/wal_replay.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
@@ -84,6 +85,8 @@ absl::Status LogDirectory::Start() {
 
 absl::Status LogDirectory::Open() {
   SYNOD_RETURN_IF_ERROR(files()->CreateDirectories(path()));
+  SYNOD_RETURN_IF_ERROR(log::ReplayWriteAheadLog(volume_.files, path(), volume_.parallel_for));
+  syncs_.Resume();
   Contents found{.known = true, .clean = files()->Exists(path() + kCleanMark)};
   if (found.clean) {
     SYNOD_RETURN_IF_ERROR(files()->Remove(path() + kCleanMark));
@@ -102,13 +105,19 @@ absl::Status LogDirectory::Open() {
   std::unique_ptr<ReplicaJournal> journal = NewJournal();
   SYNOD_RETURN_IF_ERROR(journal->Load());
   SYNOD_RETURN_IF_ERROR(quarantine_.Load());
+  log_files_.space()->Watch(path());
+  SYNOD_RETURN_IF_ERROR(StartWal());
   journal->Merge(*journal_);
   journal_ = std::move(journal);
   contents_ = std::move(found);
   has_meta_properties_ |= files()->Exists(path() + log::kMetaProperties);
-  syncs_.Resume();
-  log_files_.space()->Watch(path());
   return absl::OkStatus();
+}
+
+absl::Status LogDirectory::StartWal() {
+  const absl::Status status = syncs_.StartWal(path(), volume_.wal);
+  wal_postponed_ = log::IsShortage(status);
+  return wal_postponed_ ? absl::OkStatus() : status;
 }
 
 absl::Status LogDirectory::CheckMounted() const {
@@ -202,9 +211,11 @@ void LogDirectory::Probe() {
   }
   probing_ = true;
   monitor_.Run(
-      [volume = volume_, write = slow() || !responsive()] {
-        const absl::Status status = volume.verify();
-        return status.ok() && write ? WriteProbe(volume) : status;
+      [volume = volume_, write = slow() || !responsive(), replay = !is_open()] {
+        SYNOD_RETURN_IF_ERROR(volume.verify());
+        if (write) SYNOD_RETURN_IF_ERROR(WriteProbe(volume));
+        // Open would do it on the loop.
+        return replay ? log::ReplayWriteAheadLog(volume.files, volume.path, volume.parallel_for) : absl::OkStatus();
       },
       [this, failures = failures_, began = monitor_.now()](absl::Status status) {
         probing_ = false;
@@ -216,6 +227,7 @@ void LogDirectory::Probe() {
 void LogDirectory::OnProbed(absl::Status status) {
   if (log::IsShortage(status)) return;
   if (is_open()) {
+    if (status.ok() && wal_postponed_ && responsive() && !log_files_.space()->full()) status = StartWal();
     if (!status.ok()) Fail(status);
     return;
   }

@@ -11,8 +11,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/log/group_commit.h"
 #include "broker/log/log_files.h"
-#include "broker/log/sync_queue.h"
 #include "broker/log/volume.h"
 #include "broker/model/options.h"
 #include "broker/replication/disk_monitor.h"
@@ -61,8 +61,11 @@ class LogDirectory {
 
   // After an error it is offline, and opens when it can.
   absl::Status Start();
-  // From now on it is not opened again.
-  void Stop() { stopped_ = true; }
+  // From now on it is not opened again, and its logs sync their own files.
+  void Stop() {
+    stopped_ = true;
+    syncs_.StopSharing();
+  }
   // A write or sync has failed. Nothing counts as synced any more, and nobody may write until it is open again.
   void Fail(const absl::Status& why);
   // For whoever acknowledges without a sync. False: the appends may not even survive the process, so sync after all.
@@ -96,13 +99,14 @@ class LogDirectory {
   log::LogFiles* log_files() { return &log_files_; }
   storage::FileSystem* files() { return log_files_.loop_file_system(); }
   storage::SyncRunner* runner() { return &monitor_; }
-  log::SyncQueue* syncs() { return &syncs_; }
+  log::GroupCommit* syncs() { return &syncs_; }
   ReplicaJournal* journal() { return journal_.get(); }
   Quarantine* quarantine() { return &quarantine_; }
 
  private:
   std::unique_ptr<ReplicaJournal> NewJournal();
   absl::Status Open();
+  absl::Status StartWal();
   void Tick();
   void UpdateGuard();
   void Probe();
@@ -113,7 +117,7 @@ class LogDirectory {
   const bool alone_;
   DiskMonitor monitor_;
   log::LogFiles log_files_;
-  log::SyncQueue syncs_;
+  log::GroupCommit syncs_;
   std::unique_ptr<ReplicaJournal> journal_;
   Quarantine quarantine_;
   Contents contents_;
@@ -121,6 +125,7 @@ class LogDirectory {
   uint64_t failures_ = 0;
   bool draining_ = false;  // the worker may still change files of the closed logs
   bool has_meta_properties_ = false;
+  bool wal_postponed_ = false;
   bool probing_ = false;
   bool stopped_ = false;
   // By the monitor's time.

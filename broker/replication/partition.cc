@@ -411,7 +411,12 @@ void Partition::MaybeWantChange() {
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   if (!leadership_.has_value() || !directory_->is_open() || broken()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
-  if (leadership_->WantsToStandAlone(log_->end_offset(), now) && !damage_->ProveOldRecords()) return std::nullopt;
+  if (leadership_->WantsToStandAlone(log_->end_offset(), now)) {
+    // A sole member that loses its directory may have had records, so the partition would wait for an operator (B10).
+    if (leadership_->state().isr.size() > 1 && !log_->RequireDurableDirectory())
+      return Sync([this] { MaybeWantChange(); }), std::nullopt;
+    if (!damage_->ProveOldRecords()) return std::nullopt;
+  }
   leadership_->OnDamage(damage_->from() >= 0);
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {

@@ -12,6 +12,7 @@
 #include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
+#include "broker/log/wal/wal_replay.h"
 #include "broker/model/topic_settings.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
@@ -71,6 +72,7 @@ absl::Status MoveToQuarantine(storage::FileSystem* files, const std::string& log
 }  // namespace
 
 absl::Status QuarantineAllReplicas(storage::FileSystem* files, const std::string& log_dir) {
+  SYNOD_RETURN_IF_ERROR(log::ReplayWriteAheadLog(files, log_dir));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files->List(log_dir));
   size_t moved = 0;
   for (const std::string& entry : entries) {
@@ -181,6 +183,7 @@ TopicId Quarantine::MakeUpId(const std::string& topic) const {
 
 absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::optional<Log> summary) {
   const std::string& log_dir = parts_.log_dir;
+  SYNOD_RETURN_IF_ERROR(parts_.log_files->ReleaseFromWal(absl::StrCat(log_dir, "/", name.ToString())));
   if (id.empty()) {
     id = MakeUpId(name.topic);
     const std::string metadata = absl::StrCat(log_dir, "/", name.ToString(), "/", Sv(log::kMetadataName));
@@ -216,6 +219,7 @@ absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) 
   const std::string& log_dir = parts_.log_dir;
   const std::string source = absl::StrCat(FolderOf(id), "/", name.ToString());
   SYNOD_RETURN_IF_ERROR(ReadReplicaTopicId(files_, source).status());
+  SYNOD_RETURN_IF_ERROR(parts_.log_files->ReleaseFromWal(absl::StrCat(log_dir, "/", name.ToString())));
   // An adopted topic must not expire if it ever comes here again.
   if (const auto mark = truncated_.find({id, name}); mark != truncated_.end()) {
     SYNOD_RETURN_IF_ERROR(log::RemoveTree(files_, absl::StrCat(FolderOf(id), "/", kTruncatedMark, mark->second)));

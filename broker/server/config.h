@@ -39,6 +39,7 @@ struct BrokerConfig {
   BrokerOptions options;
   int32_t reserved_broker_max_id = 1000;      // reserved.broker.max.id: drawn ids lie above it
   std::vector<std::string> removed_log_dirs;  // synod.log.dirs.removed: directory ids
+  int64_t wal_bytes = 256 << 20;              // synod.log.wal.bytes
   std::vector<Listener> listeners;            // never empty
   // What is told to clients, and written into the ensemble. [0] is for the other brokers. A port of 0 stands for the
   // one that its listener got.

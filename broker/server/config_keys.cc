@@ -189,6 +189,7 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
       {"synod.zookeeper.auth.file", Text(&c->ensemble_auth_file)},
       {"synod.disconnect.grace.ms", Millis(&c->disconnect_grace, 0)},
       {"controlled.shutdown.enable", Boolean(&c->controlled_shutdown)},
+      {"synod.log.wal.bytes", Integer(&c->wal_bytes, 0, kInt32Max)},
       {"synod.admin.enable", Boolean(&c->admin_enabled)},
       {"synod.admin.address", Text(&c->admin_address)},
       {"synod.admin.port", Integer(&c->admin_port, 0, runtime::kMaxPort)},

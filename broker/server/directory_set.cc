@@ -204,7 +204,8 @@ absl::Status DirectorySet::Save(BrokerId broker, std::string cluster_id) {
 
 absl::Status DirectorySet::Write(Slot* slot, const DirectoryMembership& membership) {
   SYNOD_RETURN_IF_ERROR(slot->problem);
-  const MetaProperties meta{identity_, slot->id, membership, slot->meta.guarded || slot->id != identity_.storage_id};
+  const MetaProperties meta{identity_, slot->id, membership, slot->meta.guarded || slot->id != identity_.storage_id,
+                            slot->meta.needs_replay};
   if (meta == slot->meta) {
     // An earlier process may have exited between the rename and the sync.
     const bool always_alone = slots_.size() == 1 && membership.generation == DirectoryMembership::kSingle;

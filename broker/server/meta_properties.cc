@@ -71,12 +71,13 @@ std::string EncodeMetaProperties(const MetaProperties& meta) {
       absl::StrAppend(&text, kMemberPrefix, id, "=", EscapeMemberPath(path), "\n");
     if (!set.removed.empty()) absl::StrAppend(&text, kFormerMembersKey, "=", absl::StrJoin(set.removed, ","), "\n");
   }
-  return meta.guarded ? log::WithDowngradeGuard(text) : text;
+  return log::WithReplayGuard(meta.guarded ? log::WithDowngradeGuard(text) : text, meta.needs_replay);
 }
 
 absl::StatusOr<MetaProperties> ParseMetaProperties(std::string_view text) {
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<process::Property> properties, process::ParseProperties(text));
-  MetaProperties meta;
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<process::Property> properties,
+                         process::ParseProperties(log::WithReplayGuard(text, false)));
+  MetaProperties meta{.needs_replay = text.find(log::kReplayNotice) != std::string_view::npos};
   for (const process::Property& property : properties) SYNOD_RETURN_IF_ERROR(TakeMetaProperty(property, &meta));
   StorageIdentity& identity = meta.identity;
   DirectoryMembership& set = meta.membership;

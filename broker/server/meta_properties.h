@@ -35,7 +35,8 @@ struct MetaProperties {
   StorageIdentity identity;
   std::string directory_id;
   DirectoryMembership membership;
-  bool guarded = false;  // against a downgrade (log/downgrade_guard.h)
+  bool guarded = false;       // against a downgrade (log/downgrade_guard.h)
+  bool needs_replay = false;  // the same, for the write-ahead log
 
   bool joined() const { return membership.generation != DirectoryMembership::kJoining; }
   bool operator==(const MetaProperties&) const = default;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_random.h"
 
 namespace synod::broker::server {
 namespace {
@@ -38,6 +39,19 @@ void FindHangingDisks(absl::Duration within, std::vector<DirectorySet::Location>
   for (const std::shared_future<void>& answer : answers) answer.wait_until(deadline);
 }
 
+absl::Status ForEachOnThreads(size_t count, absl::FunctionRef<absl::Status(size_t)> work) {
+  std::vector<std::future<absl::Status>> threads(std::min(count, storage::SyncPool::kThreads));
+  for (size_t first = 0; first < threads.size(); ++first) {
+    threads[first] = std::async(std::launch::async, [=, step = threads.size()] {
+      for (size_t i = first; i < count; i += step) SYNOD_RETURN_IF_ERROR(work(i));
+      return absl::OkStatus();
+    });
+  }
+  absl::Status status;
+  for (std::future<absl::Status>& thread : threads) status.Update(thread.get());
+  return status;
+}
+
 }  // namespace
 
 absl::Status Volumes::Open(const BrokerConfig& config, std::function<std::string()> fresh_id, Executor* loop,
@@ -47,11 +61,16 @@ absl::Status Volumes::Open(const BrokerConfig& config, std::function<std::string
     locations.push_back({path, &posix_});
     Disk& added = disks_.emplace_back(&posix_);
     added.path = path;
+    if (config.options.sync_before_ack)
+      added.wal = {.max_bytes = static_cast<uint64_t>(config.wal_bytes), .seed = SystemRandom()};
     added.syncs = std::make_unique<storage::SyncPool>(loop, nullptr, storage::SyncPool::kThreads, sync_stalls);
   }
   if (locations.size() > 1) FindHangingDisks(std::max(kFirstAnswerWithin, config.options.log_dir_slow), &locations);
   DirectorySet::Options options{std::move(locations), config.options.id, config.removed_log_dirs, std::move(fresh_id)};
   SYNOD_ASSIGN_OR_RETURN(directories_, DirectorySet::Open(std::move(options)));
+  for (size_t i = 0; i < disks_.size(); ++i) {
+    if (directories_->usable(i)) disks_[i].files.OpenCachedFilesOnLoop(disks_[i].path);
+  }
   return absl::OkStatus();
 }
 
@@ -74,7 +93,9 @@ std::vector<log::Volume> Volumes::List() {
                                .worker = &one.worker,
                                .reads = &one.reads,
                                .guard = &one.files,
-                               .verify = [this, i] { return directories_->Verify(i); }});
+                               .verify = [this, i] { return directories_->Verify(i); },
+                               .wal = one.wal,
+                               .parallel_for = ForEachOnThreads});
   }
   return volumes;
 }

@@ -44,6 +44,7 @@ class Volumes {
     explicit Disk(storage::FileSystem* posix) : files(posix) {}
 
     std::string path;
+    log::WalOptions wal;
     disk::GuardedFileSystem files;
     std::unique_ptr<storage::SyncPool> syncs;
     process::WorkerThread worker;

@@ -52,11 +52,11 @@ def upgrade(cluster, member, old, new, clients):
     wait_for_progress(clients)
 
 
-def roll_back(cluster, server, old, new, clients):
+def roll_back(cluster, member, old, new, clients):
     """Runs the old program on the data that the new one wrote, then the new one again."""
     for before, after in ((new, old), (old, new)):
         os.environ["SYNOD_BIN_DIR"] = str(after)
-        upgrade(cluster, f"server-{server}", before, after, clients)
+        upgrade(cluster, member, before, after, clients)
 
 
 def roll_back_brokers(cluster, old, new, clients):
@@ -111,6 +111,9 @@ def roll(report, release, directory, given):
                 report.run("the mixed brokers refuse transactions", transactions.check_transactions_refused, cluster)
         if open_work:
             report.run("the transaction commits with the records of every step", open_work.check_commit)
+            report.run("the old broker refuses a directory after a crash", transactions.check_old_broker_refuses_directory,
+                       cluster, 2, old, "KILL")
+            report.run("a broker can be rolled back after a clean shutdown", roll_back, cluster, "broker-2", old, new, clients)
         else:
             if not report.run("the brokers can be rolled back before the first transaction", roll_back_brokers, cluster, old, new, clients):
                 return
@@ -118,7 +121,7 @@ def roll(report, release, directory, given):
             report.run("the old broker refuses a directory with a transaction", transactions.check_old_broker_refuses_directory,
                        cluster, 2, old)
         report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
-        report.run("a coordinator can still be rolled back", roll_back, cluster, last, old, new, clients)
+        report.run("a coordinator can still be rolled back", roll_back, cluster, f"server-{last}", old, new, clients)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
         report.run("the membership can be changed", check_change_works, cluster)
         wait_for_progress(clients)

@@ -75,12 +75,12 @@ class OpenWork:
         equal([committed(partition) for partition in range(3)], [self.steps] * 3, "records after the commit")
 
 
-def check_old_broker_refuses_directory(cluster, broker, old):
+def check_old_broker_refuses_directory(cluster, broker, old, stop="TERM"):
     data = Path(cluster.broker_data(broker))
 
     def files():
         return {path: path.read_bytes() for path in data.glob(f"{TOPIC}-0/*")}
-    cluster.kill_broker(broker, "TERM")
+    cluster.kill_broker(broker, stop)
     before = files()
     done = attempt(old / "synod-broker", data.parent / "server.properties")
     check(done.returncode > 0 and "meta.properties" in done.stdout, f"the old broker exited with {done.returncode}: {done.stdout}")

@@ -1,7 +1,8 @@
-"""Brokers under load whose real file system hangs, fails or is not mounted, and a move with Kafka's tools (B23, B24, B25)."""
+"""Brokers under load whose real file system hangs, fails or is not mounted, and a move with Kafka's tools (B23, B24, B25, B29)."""
 import contextlib
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -10,6 +11,7 @@ from pathlib import Path
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.interop.kafka import drivers
 from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
+from tests.operations.loop_disk import LoopDisk
 from tests.operations.machines import enter_namespace
 
 # The lag limit is beyond every deadline here, so only a broker's report of its disk can take it out of sync.
@@ -58,6 +60,38 @@ def a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again(site):
         equal(list(disk.path.iterdir()), [], "files below the mount point")
         disk.mount()
         wait(lambda: all(cluster.is_in(1, topic, "a") for topic in ON_THE_DISK), "the replicas are back where they were")
+
+
+def a_sole_replica_keeps_its_records_when_the_page_cache_is_lost(site):
+    def produce():
+        lines = [str(len(sent) + number) for number in range(200)]
+        subprocess.run(["kcat", "-P", "-b", broker.address, "-t", "keyed", "-K:", "-Xacks=all"], text=True, check=True,
+                       input="".join(f"{line}:{line}\n" for line in lines), timeout=DEADLINE_SECONDS)
+        sent.extend(lines)
+
+    def stored():
+        wait(lambda: broker.status().get("partitions", {}).get("led") == 20, "the broker leads all partitions")
+        return sorted(site.synod("consume", "keyed", "--from", "beginning", "--until-end").stdout.split(), key=int)
+
+    site.start_ensemble(1)
+    sent, disk = [], LoopDisk(Path(site.path, "disk"))
+    with contextlib.ExitStack() as stack:
+        stack.callback(disk.unmount)
+        broker, = site.start_brokers([1], {"log.dirs": disk.path, **NEVER_SLOW})
+        stack.callback(broker.stop)
+        wait(lambda: "log.dirs" in site.synod("get", "/synod/features", code=None).stdout, "the broker outlives its disk")
+        site.synod("topic", "create", "keyed", "-p", 20)
+        for fault in ("disk", "power", "control"):
+            produce()  # a new segment syncs itself
+            produce()
+            with disk.failed():
+                if fault != "disk":
+                    broker.stop(signal.SIGKILL)
+            if fault == "control":
+                shutil.rmtree(disk.path / "wal")
+            if fault != "disk":
+                broker.start().wait_ready()
+            equal(stored() == sent, fault != "control", f"whether all records survive the round {fault}")
 
 
 def kafkas_tools_move_a_replica_to_another_directory(site):
@@ -112,6 +146,7 @@ if __name__ == "__main__":
     sys.exit(main("disks", [
         a_hung_disk_costs_only_its_replicas_until_it_answers,
         a_failed_or_unmounted_disk_is_offline_until_it_is_mounted_again,
+        a_sole_replica_keeps_its_records_when_the_page_cache_is_lost,
         kafkas_tools_move_a_replica_to_another_directory,
         a_drain_fills_no_directory,
     ]))

@@ -39,7 +39,9 @@ def _throttle(kafka, rate):
 
 
 def _identities(cluster):
-    return {name: sorted((_path(cluster, name) / "meta.properties").read_text().splitlines()) for name in (ORIGINAL, ADDED)}
+    """Without the line that a running broker adds for its write-ahead log."""
+    lines = {name: (_path(cluster, name) / "meta.properties").read_text().splitlines() for name in (ORIGINAL, ADDED)}
+    return {name: sorted(line for line in lines[name] if not line.endswith("replay the write-ahead log")) for name in lines}
 
 
 def _records(kafka):

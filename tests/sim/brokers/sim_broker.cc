@@ -135,15 +135,26 @@ void SimBroker::Build() {
     Fail(why);
   };
   process.node = std::make_unique<broker::node::Node>(std::move(parts));
-  if (absl::Status status = process.node->Start(); !status.ok()) {
+  const absl::Status status = process.node->Start();
+  for (const auto& volume : volumes_) {
+    if (node()
+            ->replicas()
+            ->directories()
+            .Find(volume->path())
+            ->problem()
+            .starts_with("cannot replay the write-ahead log"))
+      volume->OnReplayWithoutRoom();
+  }
+  if (!status.ok()) {
     vanished_ = std::all_of(volumes_.begin(), volumes_.end(), [](const auto& volume) { return volume->may_fail(); });
     return Fail(status);
   }
   truncations_.OnRestart();
+  durability_.OnRestart();
   process.loop->AfterEachTask([this] {
     node()->CheckInvariants();
-    if (const std::string wrong = truncations_.Check(node()->replicas()); !wrong.empty())
-      Fail(absl::InternalError(wrong));
+    const std::string wrong = truncations_.Check(node()->replicas()) + durability_.Check(node()->replicas(), MayFail());
+    if (!wrong.empty()) Fail(absl::InternalError(wrong));
   });
   process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
 }
@@ -300,6 +311,7 @@ void SimBroker::Heal(SimVolume& volume) {
 
 void SimBroker::Replace(SimVolume& volume) {
   volume.Replace();
+  durability_.OnTampered();
   std::erase_if(held_, [&](const auto& entry) { return homes_[entry.first] == volume.path(); });
 }
 
@@ -441,6 +453,11 @@ bool SimBroker::Damage(const TopicPartition& partition) {
   if (known->segments.empty()) return false;
   const broker::log::Segment& segment = known->segments[random_.Below(known->segments.size())];
   truncations_.OnRot();
+  durability_.OnTampered();
+  for (const std::string& path : disk->Files(volume->path() + "/wal/")) {
+    const size_t size = disk->Contents(path).size();
+    if (size > 0 && random_.OneIn(4)) disk->FlipBit(path, random_.Below(size), 0);
+  }
   disk->FlipBit(directory + segment.LogName(), random_.Below(segment.bytes), static_cast<int>(random_.Below(8)));
   return true;
 }

@@ -15,6 +15,7 @@
 #include "broker/model/options.h"
 #include "broker/node/node.h"
 #include "tests/sim/brokers/calls.h"
+#include "tests/sim/brokers/durability_checker.h"
 #include "tests/sim/brokers/ensemble.h"
 #include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/record_truth.h"
@@ -161,6 +162,7 @@ class SimBroker {
   uint64_t swept_ = 0;                               // by earlier incarnations
   Counts counts_;
   TruncationChecker truncations_;
+  DurabilityChecker durability_;
   std::optional<std::string> fatal_;
 };
 

@@ -71,7 +71,11 @@ broker::log::Volume SimVolume::Attach(World* world, const Pace* pace, Executor* 
   threads_->loop = loop;
   threads_->synced = std::move(synced);
   may_fail_ = failing() || disk_->will_fail();
-  return {path_, disk_.get(), threads_.get(), &threads_->worker, &threads_->reads, this, [this] { return Verify(); }};
+  // Small files, so that they are reused often. With one file there is no write-ahead log.
+  const uint64_t file_bytes = uint64_t{1024} << random_.Below(4);
+  const broker::log::WalOptions wal{file_bytes * random_.Between(1, 8), file_bytes, random_.Next()};
+  return {path_, disk_.get(), threads_.get(), &threads_->worker, &threads_->reads, this, [this] { return Verify(); },
+          wal};
 }
 
 void SimVolume::Crash(CrashKind kind) {

@@ -48,6 +48,8 @@ class SimVolume final : private broker::log::StallGuard {
   void Calm();
   // One write or sync after the next `skip` fails.
   void FailOnce(uint64_t skip);
+  // Acknowledged records do not fit into their segments, which is the one way for a full disk to be offline (B12).
+  void OnReplayWithoutRoom() { may_fail_ = true; }
   // The broker has brought the directory online again, so earlier faults explain no further failure.
   void OnReopened();
 

@@ -10,6 +10,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/log_files.h"
 #include "broker/log/recovery.h"
+#include "broker/log/wal/wal_replay.h"
 #include "broker/replication/quarantine.h"
 #include "tests/support/replica_cluster.h"
 #include "tests/support/tombstone.h"
@@ -134,6 +135,27 @@ TEST_F(ReplicaLifetimeTest, B9TopicWithoutTombstoneIsQuarantinedReportedAndRetur
   cluster_.SetControllerAway(false);
   ExpectWhole();
   for (const int32_t id : {1, 2, 3}) EXPECT_FALSE(InQuarantine(id) || Reported(id)) << id;
+}
+
+TEST_F(ReplicaLifetimeTest, B10AnEmptyLeaderSyncsItsDirectoryBeforeItStandsAlone) {
+  MakeEmptyTopic({1, 2});
+  Stop(2);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.at(1).image.partition({"t", 0})->state->isr.size() == 1; }));
+  cluster_.Crash(1, sim::CrashKind::kLoseAll);
+  EXPECT_EQ(*log::StoredTopic(&cluster_.disk(1), "/data/t-0"), id_);
+}
+
+TEST_F(ReplicaLifetimeTest, B29AQuarantinedReplicaTakesItsRecordsFromTheWriteAheadLog) {
+  MakeTopic();
+  const auto sent = cluster_.Send("second");
+  Settle();
+  ASSERT_TRUE(sent->acknowledged());
+  RemoveZnodes();
+  ASSERT_TRUE(InQuarantine(1));
+  cluster_.Crash(1, sim::CrashKind::kLoseAll);
+  cluster_.Start(1);
+  Settle();
+  EXPECT_EQ(cluster_.at(1).replicas->quarantined().at({id_, {"t", 0}}).end_offset, 2);
 }
 
 TEST_F(ReplicaLifetimeTest, B9EmptyReplicaThatWasQuarantinedBeforeItsFirstSyncIsForgotten) {
@@ -327,6 +349,7 @@ TEST_F(ReplicaLifetimeTest, B12QuarantinedLogIsReadAgainAfterAShortage) {
   cluster_.Run(absl::Minutes(13));  // a log that retention has emptied writes a checkpoint when it is opened
   RemoveZnodes();
   Stop(1);
+  ASSERT_TRUE(log::ReplayWriteAheadLog(&cluster_.disk(1), "/data").ok());  // or the start would free space
   cluster_.disk(1).SetCapacity(cluster_.disk(1).used_bytes());
   cluster_.Start(1);
   Settle();

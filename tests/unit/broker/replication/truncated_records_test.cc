@@ -7,6 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/read_error.h"
+#include "broker/log/wal/wal_replay.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -112,6 +113,7 @@ TEST_F(TruncatedRecordsTest, B28PowerCutsAtEverySyncLoseNothing) {
 
 TEST_F(TruncatedRecordsTest, B28NothingIsTruncatedWhileTheCopyDoesNotFit) {
   ElectUncleanly();
+  ASSERT_TRUE(log::ReplayWriteAheadLog(&brokers_.disk(1), "/data").ok());  // or the start would free space
   brokers_.disk(1).SetCapacity(brokers_.disk(1).used_bytes() + 3000);
   brokers_.Start(1);
   brokers_.Run(absl::Seconds(5));

@@ -150,6 +150,7 @@ TEST(BrokerConfig, EveryHonouredKeyChangesItsOption) {
       {"auto.leader.rebalance.enable=false", [](const BrokerConfig& c) { return !c.options.auto_leader_rebalance; }},
       {"leader.imbalance.check.interval.seconds=9",
        [](const BrokerConfig& c) { return c.options.leader_rebalance_interval == absl::Seconds(9); }},
+      {"synod.log.wal.bytes=0", [](const BrokerConfig& c) { return c.wal_bytes == 0; }},
       {"synod.log.sync=false", [](const BrokerConfig& c) { return !c.options.sync_before_ack; }},
       {"replica.lag.time.max.ms=9000",
        [](const BrokerConfig& c) { return c.options.replica_lag_time_max == absl::Seconds(9); }},

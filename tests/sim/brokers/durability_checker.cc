@@ -1,0 +1,27 @@
+#include "tests/sim/brokers/durability_checker.h"
+
+#include "absl/strings/str_cat.h"
+
+namespace synod::sim {
+
+std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bool faulty) {
+  std::string wrong;
+  ++checks_;
+  replicas->ForEach([&](const broker::replication::Partition* partition) {
+    const broker::log::PartitionLog& log = *partition->log();
+    Seen& seen = seen_[{partition->topic_id(), partition->name().partition}];
+    const bool reopened = seen.check + 1 != checks_;
+    const int64_t end = log.end_offset();
+    // An empty log may be a new one, after a reassignment.
+    if (reopened && seen.certain && end > 0 && log.damaged_from() < 0 && (end < seen.synced || end > seen.end)) {
+      wrong = absl::StrCat(partition->name().ToString(), " was opened with end offset ", end, ", but had synced ",
+                           seen.synced, " of ", seen.end, " (B29)");
+    }
+    const bool interrupted = faulty && !reopened && partition->rewrites() != seen.rewrites;
+    const bool certain = !interrupted && (seen.certain || (!reopened && log.synced_offset() > seen.synced));
+    seen = {log.synced_offset(), end, partition->rewrites(), checks_, certain};
+  });
+  return wrong;
+}
+
+}  // namespace synod::sim
