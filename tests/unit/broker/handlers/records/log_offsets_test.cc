@@ -141,6 +141,7 @@ TEST_F(LogOffsetsTest, B18ReplacedLeaderDoesNotCallALaterEpochUndefined) {
 
 TEST_F(LogOffsetsTest, WhatIsNotInMemoryIsLoadedBeforeTheAnswer) {
   Produce(5);
+  ASSERT_TRUE(cluster_.Replica(1)->log()->CloseCleanly().ok());  // dirty pages cannot be evicted
   cluster_.disk(1).ForgetCache();
   protocol::ListOffsetsRequest request;
   request.topics.emplace_back().name = "t";
