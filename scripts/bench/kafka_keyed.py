@@ -44,6 +44,7 @@ class KeyedBench:
         self._delay_file.write_bytes(b"\0")
         self._settings: dict[str, object] = {"auto.create.topics.enable": "false"}
         self._pids: list[int] = []
+        self._directory = Path()
         self._client = subprocess.Popen(["java", "-Xms1g", "-Xmx1g", "-cp", class_path, "synod.bench.KeyedLoad"], text=True,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=ENSEMBLES.die_with_parent)
         self._client_is_warm = False
@@ -88,7 +89,7 @@ class KeyedBench:
                     cluster = self._synod(o.old_bin if system == "old" else o.bin, [f"{key}={value}" for key, value in settings.items()])
                 cleanup.callback(cluster.stop)
                 kafka_comparison.start(cluster)
-            self._pids = cluster.pids()
+            self._pids, self._directory = cluster.pids(), Path(cluster.directory)
             if is_kafka or not self._client_is_warm:
                 with self._producer(cluster.brokers(), "warm 30"):
                     self._run(0, o.warm_up / 2)
@@ -149,12 +150,22 @@ class KeyedBench:
             results.update({f"{title}: {partitions:5,} partitions": value for title, value in rows.items()})
         return results
 
+    def _stored_bytes(self, topic: str) -> int:
+        total = 0
+        for segment in self._directory.glob(f"**/{topic}-*/*.log"):
+            with contextlib.suppress(FileNotFoundError):  # retention goes on
+                total += segment.stat().st_size
+        return total
+
     def _measure_sustained(self, _system: str, brokers: str) -> Results:
         with self._producer(brokers, f"expiring 90 segment.bytes={SEGMENT_BYTES} retention.bytes={SEGMENT_BYTES}",
                             f"compacted 10 segment.bytes={SEGMENT_BYTES} cleanup.policy=compact"):
             highest = self._run(0, self._options.seconds, consume=True)["rate"]
             run = self._run(int(highest / 2), self._options.minutes * 60, consume=True)
-        return {"records/s, highest": highest, "records/s, sustained": run["rate"], "p50, ms": run["p50"], "p99, ms": run["p99"],
+            kept = {f"{topic} topic: stored at the end, % of written":
+                    100 * self._stored_bytes(topic) / (share * run["records"] * REPLICATED_BYTES)
+                    for topic, share in (("expiring", 0.9), ("compacted", 0.1))}
+        return {**kept, "records/s, highest": highest, "records/s, sustained": run["rate"], "p50, ms": run["p50"], "p99, ms": run["p99"],
                 "p99.9, ms": run["p999"], "p99 to the consumer, ms": run["consumer_p99"], "servers' us/record": run["server_us"],
                 "device flushes/s": run["flushes"], "device bytes per byte": run["amplification"],
                 "servers' resident memory, MB": sum(map(kafka_comparison.resident_megabytes, self._pids))}
