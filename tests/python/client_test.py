@@ -1,5 +1,6 @@
 """Every operation of the Python client, against a real ensemble."""
 import asyncio
+import contextlib
 import os
 import signal
 import subprocess
@@ -7,6 +8,7 @@ import sys
 import threading
 
 import pytest
+from grpc.aio._call import StreamStreamCall
 
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
@@ -203,6 +205,26 @@ def test_requests_of_many_tasks_keep_their_order_and_survive_cancellation(ensemb
             return [stat.version for stat in await asyncio.gather(*writes)]
 
     assert asyncio.run(main()) == list(range(1, 6000))
+
+
+def test_close_returns_if_the_stream_ends_before_its_last_write_completes(ensemble, monkeypatch):
+    """With two event loops, either may deliver a completion late. grpc.aio then swallows the writer's cancellation."""
+    write = StreamStreamCall.write
+
+    async def late_write(call, message):
+        await write(call, message)
+        if any(request.HasField("close_session") for request in message.requests):
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+
+    async def main():
+        closing = synod.AsyncClient(ensemble.connect_string())
+        await closing.start()
+        done, _ = await asyncio.wait([asyncio.create_task(closing.close())], timeout=DEADLINE_SECONDS)
+        assert done
+
+    monkeypatch.setattr(StreamStreamCall, "write", late_write)
+    asyncio.run(main())
 
 
 def test_a_lock_excludes_the_command_line_in_both_directions(client, ensemble, root):

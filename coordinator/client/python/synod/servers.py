@@ -57,19 +57,21 @@ def _read_pem(path: str | os.PathLike[str] | None, label: str) -> bytes | None:
 def true_cancellation() -> Iterator[None]:
     """Inside it, CancelledError means that the task was cancelled, and always does.
 
-    grpc.aio also raises it when a call was cancelled, and replaces it by the call's error if the call has just ended.
+    grpc.aio also raises it when a call was cancelled. If the call has just ended, it raises another error in its place, or none.
     """
     task = asyncio.current_task()
     assert task is not None
     before = task.cancelling()
     try:
         yield
-    except (asyncio.CancelledError, grpc.aio.AioRpcError) as error:
-        if task.cancelling() > before:
-            raise asyncio.CancelledError from None
-        if isinstance(error, asyncio.CancelledError):
+    except asyncio.CancelledError:
+        if task.cancelling() == before:
             raise ConnectionError("the stream was cancelled") from None
-        raise
+    except Exception:
+        if task.cancelling() == before:
+            raise
+    if task.cancelling() > before:
+        raise asyncio.CancelledError
 
 
 class Servers:
