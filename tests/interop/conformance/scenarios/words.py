@@ -125,8 +125,9 @@ def dump(run):
     alice.create(run.root + "/e", flags=EPHEMERAL)
     for at in ("leader", "follower"):
         for line in dict.fromkeys(shape(line) for line in run.word("dump", at).split("\n")):
-            # Paths of other scenarios are not this one's business.
-            if not line.startswith("\t/") or run.root in line:
+            # Paths of other scenarios are not this one's business. Nor is a session of theirs that ends while a follower of ZooKeeper
+            # lists it, and whose timeout is then printed as null.
+            if (not line.startswith("\t/") or run.root in line) and not line.endswith("\tnullms"):
                 run.trace.note(f"dump at {at}: {line}", "there")
 
 
