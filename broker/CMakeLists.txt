@@ -25,7 +25,7 @@ synod_library(compression log/compression DEPS model LIBS snappy lz4 zstd z)
 synod_library(log log DEPS compression model coordinator_storage_files LIBS sodium)
 synod_library(disk disk DEPS log model coordinator_storage_files)
 synod_library(access access DEPS model)
-synod_library(cluster cluster PROFILE throwing DEPS access model LIBS nlohmann_json::nlohmann_json)
+synod_library(cluster cluster PROFILE throwing DEPS access model LIBS nlohmann_json::nlohmann_json re2)
 synod_library(replication replication DEPS protocol log cluster model coordinator_storage_files)
 synod_library(slots slots PROFILE moderate DEPS cluster model)
 synod_library(group group PROFILE moderate DEPS slots protocol cluster access model LIBS re2)
@@ -38,23 +38,24 @@ synod_library(handlers handlers
 synod_library(handlers_admin handlers/admin PROFILE moderate DEPS handlers protocol controller cluster access model)
 synod_library(offsets_topic offsets_topic PROFILE moderate DEPS handlers group slots protocol cluster model)
 synod_library(users users PROFILE moderate DEPS handlers protocol cluster access model coordinator_auth)
+synod_library(links links PROFILE moderate DEPS handlers_admin handlers group slots replication log protocol cluster access model)
 synod_library(frontdoor frontdoor
   DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
 synod_library(node node PROFILE moderate
-  DEPS offsets_topic users handlers_admin handlers protocol transaction group controller replication log cluster access model coordinator_audit
+  DEPS links offsets_topic users handlers_admin handlers protocol transaction group controller replication log cluster access model coordinator_audit
        coordinator_storage_files)
 synod_library(server server PROFILE light
   DEPS node frontdoor users handlers_admin handlers peers coordination controller group replication cluster access disk log protocol model coordinator_client
        coordinator_runtime coordinator_http coordinator_audit coordinator_auth coordinator_net coordinator_storage_files coordinator_process
-       coordinator_tls
+       coordinator_tls tools_client
   LIBS nlohmann_json::nlohmann_json re2 sodium)
 synod_binary(synod-broker server FAST coordinator_net frontdoor handlers replication log model)
 target_link_libraries(synod-broker PRIVATE synod_allocator)
 
-# ---- tools: the Kafka side of `synod` and of the console. Only the main.cc of these two programs includes them. ----
+# ---- tools: the Kafka side of `synod` and of the console. The broker uses only the reader of client properties, for its links. ----
 synod_library(tools_client tools/client PROFILE light DEPS protocol cluster model coordinator_auth coordinator_tls coordinator_client)
 synod_library(tools_console tools/console PROFILE light
   DEPS tools_client compression protocol cluster model coordinator_console coordinator_service coordinator_tree coordinator_access
        coordinator_audit coordinator_http coordinator_client)
-synod_library(tools_cli tools/cli PROFILE light DEPS tools_client cluster access model coordinator_cli coordinator_client coordinator_auth coordinator_tls
+synod_library(tools_cli tools/cli PROFILE light DEPS tools_client protocol cluster access model coordinator_cli coordinator_client coordinator_auth coordinator_tls
   LIBS rdkafka)

@@ -3,6 +3,7 @@
 #   scripts/sim.sh --seed N               run one seed
 #   scripts/sim.sh --seeds A..B [...]     run all seeds from A to B
 #   scripts/sim.sh --brokers ...          simulate brokers as well as the ensemble
+#   scripts/sim.sh --links ...            also a second cluster, which copies the first
 #   scripts/sim.sh --hours N              run new seeds of both simulations on every core; the output is kept in run/sim
 #   scripts/sim.sh --shrink ...           reduce a failing seed to the faults that it needs, and print its trace
 # Other options are passed to build/release/bin/synod-sim.

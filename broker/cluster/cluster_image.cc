@@ -9,6 +9,8 @@
 #include "broker/cluster/acl_image.h"
 #include "broker/cluster/disk_report.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/link_image.h"
+#include "broker/cluster/maps.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -20,24 +22,9 @@ namespace {
 using Kind = ImagePath::Kind;
 using Config = std::map<std::string, std::string>;
 
-template <typename Map, typename Key>
-const typename Map::mapped_type* Find(const Map& map, const Key& key) {
-  const auto found = map.find(key);
-  return found == map.end() ? nullptr : &found->second;
-}
-
 const Config& At(const std::map<std::string, Config>& configs, const std::string& name) {
   static const auto* const kNone = new Config;
   return configs.contains(name) ? configs.at(name) : *kNone;
-}
-
-template <typename Map>
-void SetOrErase(Map* map, const typename Map::key_type& key, std::optional<typename Map::mapped_type> value) {
-  if (value.has_value()) {
-    (*map)[key] = *std::move(value);
-  } else {
-    map->erase(key);
-  }
 }
 
 // -1: the znode is gone. Of one that can't be understood the version is kept, so that it can be written anew.
@@ -75,6 +62,7 @@ struct ClusterImage::Parts {
   std::map<std::string, std::string> problems;
   ImageHistory history;
   AclImage acls;
+  LinkImage links;
   std::map<std::string, int64_t> topic_czxids;
 
   // Takes in one znode. nullopt and an error become the same: there is none.
@@ -302,6 +290,11 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kAcl:
       return acls.Take(change);
+    case Kind::kLink:
+    case Kind::kLinkedTopic:
+      if (const absl::Status read = links.Take(change, path, names, delta); !read.ok())
+        problems[change.path] = std::string(read.message());
+      break;
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
@@ -442,6 +435,7 @@ const Config& ClusterImage::broker_config(const std::string& entity) const {
 }
 const std::map<std::string, Config>& ClusterImage::client_configs() const { return parts_->client_configs; }
 const access::AclTable& ClusterImage::acls() const { return parts_->acls.table(); }
+const LinkImage& ClusterImage::links() const { return parts_->links; }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
 const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }

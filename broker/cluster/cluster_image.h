@@ -25,6 +25,8 @@ class AclTable;
 
 namespace synod::broker::cluster {
 
+class LinkImage;
+
 struct Endpoint {
   std::string listener;  // "PLAINTEXT"
   std::string host;
@@ -182,7 +184,7 @@ struct ImageDelta {
   std::set<std::string> topics;         // came, went, another id, assignment or deletion mark
   std::set<TopicPartition> partitions;  // another state or assignment; of a topic that went: all of them
   std::set<TopicPartition> unassigned;  // of those: a replica was taken out other than by finishing its move
-  std::set<std::string> topic_configs;  // of topics
+  std::set<std::string> topic_configs;  // of topics; also whether they follow a link, and its epoch floor
   std::set<int32_t> group_slots;
   std::set<std::string> recoveries;  // topics with another recovery report or status
   bool broker_configs = false;
@@ -192,10 +194,11 @@ struct ImageDelta {
   bool acls = false;
   bool features = false;                 // those that are enabled, or a known broker
   std::set<std::string> client_configs;  // keys of ClusterImage::client_configs
+  bool links = false;
   bool empty() const {
     return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
            !broker_configs && !controller && !admin && !quarantine && recoveries.empty() && !acls &&
-           client_configs.empty() && !features;
+           client_configs.empty() && !features && !links;
   }
 };
 
@@ -241,6 +244,7 @@ class ClusterImage {
   const std::map<std::string, std::map<std::string, std::string>>& client_configs() const;
   // Kafka's ACLs. They do not change while cluster_id_lost() (A14).
   const access::AclTable& acls() const;
+  const LinkImage& links() const;
   // Every topic is created with a settings znode. False: somebody removed it.
   bool has_topic_config(const std::string& topic) const;
   const std::map<TopicId, Tombstone>& tombstones() const;

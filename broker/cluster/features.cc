@@ -28,9 +28,9 @@ bool AllReplicasAreKnown(const ClusterImage& image) {
 }  // namespace
 
 Features SupportedFeatures(const std::vector<std::string>& held_back) {
-  Features features = {std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature),
+  Features features = {std::string(kPurgedOffsetFeature),   std::string(kTransactionsFeature),
                        std::string(kConsumerGroupsFeature), std::string(kLogDirsFeature),
-                       std::string(kLogComparisonFeature)};
+                       std::string(kLogComparisonFeature),  std::string(kTopicLinksFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

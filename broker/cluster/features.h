@@ -20,6 +20,8 @@ inline constexpr std::string_view kConsumerGroupsFeature = "consumer.groups";
 inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 // A restarted broker leads only after its log was compared with the others (B26).
 inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
+// Topics may follow those of another cluster (C1).
+inline constexpr std::string_view kTopicLinksFeature = "topic.links";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

@@ -113,6 +113,8 @@ std::vector<TopicSetting> Records() {
       Choice("message.timestamp.type", kString, "CreateTime", "log.message.timestamp.type",
              {"CreateTime", "LogAppendTime"},
              "CreateTime: the producer's timestamp. LogAppendTime: the leader's time at the append."),
+      Number(kReadOnlySetting, kBoolean, "false", "", &TopicSettings::read_only, {},
+             "true: producers get a retriable error. Open transactions can still end."),
       std::move(producers),
   };
 }

@@ -176,6 +176,8 @@ ImagePath ParseImagePath(std::string_view path) {
   if (below("synod", "group_slots")) return Numbered(Kind::kGroupSlot, parts[2]);
   if (below("synod", "known_brokers")) return Numbered(Kind::kKnownBroker, parts[2]);
   if (below("synod", "maintenance")) return Numbered(Kind::kMaintenance, parts[2]);
+  if (below("synod", "links")) return Named(Kind::kLink, parts[2]);
+  if (below("synod", "linked_topics")) return Named(Kind::kLinkedTopic, parts[2]);
   if (below("synod", "deleted_topics")) return Named(Kind::kTombstone, parts[2]);
   return {};
 }

@@ -27,6 +27,8 @@ inline constexpr std::string_view kTombstonesPath = "/synod/deleted_topics";
 inline constexpr std::string_view kRecoveryStatusesPath = "/synod/recovery";
 inline constexpr std::string_view kQuarantinePath = "/synod/quarantine";
 inline constexpr std::string_view kEpochFloorPath = "/synod/epoch_floor";
+inline constexpr std::string_view kLinksPath = "/synod/links";
+inline constexpr std::string_view kLinkedTopicsPath = "/synod/linked_topics";
 inline constexpr std::string_view kLiteralAclsPath = "/kafka-acl";
 inline constexpr std::string_view kExtendedAclsPath = "/kafka-acl-extended";
 
@@ -48,6 +50,8 @@ std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /sy
 
 // ---- not in the image ----
 inline constexpr std::string_view kProducerIdBlockPath = "/latest_producer_id_block";
+inline constexpr std::string_view kLowProducerIdsPath = "/synod/low_producer_ids";
+inline constexpr std::string_view kLinkReportsPath = "/synod/link_reports";
 inline constexpr std::string_view kGroupsPath = "/consumers";
 inline constexpr std::string_view kTransactionsPath = "/synod/transactions";
 
@@ -82,6 +86,8 @@ struct ImagePath {
     kGroupSlot,  // number
     kEpochFloor,
     kFeatures,
+    kLink,             // name
+    kLinkedTopic,      // name: the topic id
     kKnownBroker,      // number
     kMaintenance,      // number
     kTombstone,        // name: the topic id

@@ -148,7 +148,7 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   const PartitionState& now = *partition.state;
   const Candidates candidates(partition, brokers, rules);
   PartitionState next = now;
-  next.leader_epoch = now.leader_epoch + 1;
+  next.leader_epoch = std::max(now.leader_epoch + 1, rules.epoch_floor);
   next.leader = candidates.ChooseLeader();
   if (next.leader == kNoBroker && now.unused) {
     if (std::optional<PartitionState> anew = FirstState(partition, brokers, next.leader_epoch)) return anew;

@@ -27,6 +27,7 @@ struct ElectionRules {
   // Where there are logs to compare, a restarted broker leads only if it is among `current` (comparison_rule.h).
   bool compare_logs = false;
   std::vector<BrokerId> current = {};
+  LeaderEpoch epoch_floor = kNoEpoch;  // of a linked topic (C2)
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/log_comparison.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -120,11 +121,14 @@ bool PartitionStates::NeedsNewEpoch(const TopicPartition& name, const PartitionS
 std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, bool preferred) const {
   const PartitionInfo* partition = image_->partition(name);
   if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return std::nullopt;
-  if (!partition->state.has_value()) return FirstState(*partition, image_->brokers(), image_->epoch_floor());
+  const LeaderEpoch floor = image_->links().EpochFloor(image_->topic(name.topic)->id);
+  if (!partition->state.has_value())
+    return FirstState(*partition, image_->brokers(), std::max(floor, image_->epoch_floor()));
   const cluster::ClusterImage::Elections& asked = image_->elections();
   ElectionRules rules;
   rules.preferred = preferred || asked.preferred.count(name) != 0;
-  rules.new_epoch = NeedsNewEpoch(name, *partition->state);
+  rules.new_epoch = NeedsNewEpoch(name, *partition->state) || partition->state->leader_epoch < floor;
+  rules.epoch_floor = floor;
   rules.compare_logs = compares_logs_;
   std::optional<PartitionState> next = NextState(*partition, image_->brokers(), rules);
   if ((next.has_value() ? *next : *partition->state).leader != kNoBroker) return next;

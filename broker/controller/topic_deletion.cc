@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -23,9 +24,9 @@ constexpr absl::Duration kTombstoneCheckInterval = absl::Hours(1);
 size_t NodesOf(const cluster::TopicInfo& topic) { return 2 * topic.partitions.size() + 3; }  // with its settings
 
 // Above every epoch that the topic can have had: one write beyond the image may be on its way, never two. It may be the
-// one that creates a state at `floor`.
-LeaderEpoch FloorAbove(const cluster::TopicInfo& topic, LeaderEpoch floor) {
-  LeaderEpoch above = floor + 1;
+// one that puts a state at the floor of the cluster or of a link.
+LeaderEpoch FloorAbove(const cluster::TopicInfo& topic, const cluster::ClusterImage& image) {
+  LeaderEpoch above = std::max(image.epoch_floor(), image.links().EpochFloor(topic.id)) + 1;
   for (const cluster::PartitionInfo& partition : topic.partitions) {
     if (partition.state.has_value()) above = std::max(above, partition.state->leader_epoch + 2);
   }
@@ -73,13 +74,13 @@ bool TopicDeletion::Add(const std::string& name, Batch* batch) const {
     return false;
   }
   batch->nodes += NodesOf(*topic);
-  batch->floor = std::max(batch->floor, FloorAbove(*topic, image_->epoch_floor()));
+  batch->floor = std::max(batch->floor, FloorAbove(*topic, *image_));
   AddRemoval(name, *topic, batch);
   return true;
 }
 
 void TopicDeletion::AddPart(const std::string& name, const cluster::TopicInfo& topic, Batch* batch) const {
-  batch->floor = std::max(batch->floor, FloorAbove(topic, image_->epoch_floor()));
+  batch->floor = std::max(batch->floor, FloorAbove(topic, *image_));
   batch->writes.push_back(Write::Check(cluster::DeleteTopicPath(name), -1));
   size_t left = 0;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -101,6 +102,9 @@ void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo
   batch->writes.back().make_parents = true;
   batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
   batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
+  // The znode of a promoted topic stays, so that the link does not copy it again.
+  if (image_->links().Following(topic.id) != nullptr)
+    batch->writes.push_back(Write::DeleteTree(cluster::LinkedTopicPath(topic.id)));
 }
 
 // A tombstone stays while a broker, which must be down then, still reports replicas of the topic in quarantine.

@@ -188,8 +188,13 @@ void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
   const bool transactional = commit.admission.has_value();
   for (Commit::Topic& topic : commit.topics) {
     const cluster::TopicInfo* const info = Living(*world_->image, commit.by_id, &topic);
-    for (Commit::Partition& partition : topic.partitions)
+    for (Commit::Partition& partition : topic.partitions) {
       partition.error = info == nullptr && commit.by_id ? ErrorCode::kUnknownTopicId : CheckOffset(info, partition);
+      if (!commit.copied) continue;
+      const CommittedOffset* const own = offsets_.Find(topic.name, partition.partition);
+      if (open_writes_ > 0 || (own != nullptr && own->offset >= partition.value.offset))
+        partition.error = ErrorCode::kOperationNotAttempted;
+    }
   }
   if (const ErrorCode refusal = members_.MayCommit(commit); refusal != ErrorCode::kNone) commit.Fail(refusal);
   if (transactional && commit.admission->history != world_->image->history().id)
@@ -251,6 +256,8 @@ void LiveGroup::WriteCommit(const std::shared_ptr<OpenCommit>& open) {
     if (writes.empty()) return;
     if (const auto& admission = open->commit.admission)
       writes.push_back(cluster::Write::Check(admission->znode, admission->znode_version));
+    if (const auto& link = open->commit.copied)
+      writes.push_back(cluster::Write::Check(link->znode, link->znode_version));
     ++open->open;
     Write(std::exchange(writes, {}),
           [this, open, step = step++](ErrorCode error) { SettleCommit(open.get(), step, error); });
@@ -271,6 +278,7 @@ void LiveGroup::WriteCommit(const std::shared_ptr<OpenCommit>& open) {
 }
 
 void LiveGroup::SettleCommit(OpenCommit* open, int32_t step, ErrorCode error) {
+  if (error == ErrorCode::kUnknownServerError && open->commit.copied) error = ErrorCode::kOperationNotAttempted;
   // Only the check of the transaction's znode can fail in a write of pending offsets.
   if (error == ErrorCode::kUnknownServerError)
     error = open->commit.admission ? ErrorCode::kConcurrentTransactions

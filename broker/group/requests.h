@@ -125,6 +125,12 @@ struct Commit {
   bool by_id = false;               // the topics come with their ids, and the coordinator fills in the names
   bool knows_member_epochs = true;  // OffsetCommit 9 and later
   std::string principal = {};
+  // The offsets come from this link. Only higher ones are written, and only while its znode has this version (C6).
+  struct Copied {
+    std::string znode;
+    int32_t znode_version = 0;
+  };
+  std::optional<Copied> copied = std::nullopt;
 
   void Fail(ErrorCode error) {
     for (Topic& topic : topics) {

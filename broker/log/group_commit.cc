@@ -48,9 +48,9 @@ absl::Status GroupCommit::StartWal(const std::string& log_dir, WalOptions option
   return absl::OkStatus();
 }
 
-absl::Status GroupCommit::CloseWal(const std::string& log_dir) {
+absl::Status GroupCommit::CloseWal(const std::string& log_dir, bool stays_guarded) {
   if (wal_ != nullptr) SYNOD_RETURN_IF_ERROR(wal_->Close());
-  return SetReplayGuard(log_files_->loop_file_system(), log_dir, false);
+  return SetReplayGuard(log_files_->loop_file_system(), log_dir, stays_guarded);
 }
 
 bool GroupCommit::CanShare(const PartitionLog& log) const {

@@ -37,7 +37,7 @@ class GroupCommit {
   // From now on each log syncs its own files, and `done` also waits for its checkpoint.
   void StopSharing() { sharing_ = false; }
   // Leaves nothing to replay. REQUIRES: all logs are forgotten.
-  absl::Status CloseWal(const std::string& log_dir);
+  absl::Status CloseWal(const std::string& log_dir, bool stays_guarded = false);
 
   // A checkpoint that is due may be written after `done`.
   void Sync(PartitionLog* log, absl::AnyInvocable<void()> done);

@@ -41,6 +41,7 @@ void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_inter
   if (batch.base_offset > end_offset) {
     gaps = true;
     gap_end = batch.base_offset;
+    epochs.CutFrom(end_offset);  // an epoch without records may be higher than that of a copied batch
   }
   epochs.Begin(LeaderEpoch(batch.leader_epoch), batch.base_offset);
   producers.Append(batch, now_ms);

@@ -66,6 +66,7 @@ struct BrokerOptions {
   int32_t replica_fetch_response_max_bytes = 10 << 20;              // replica.fetch.response.max.bytes
   absl::Duration isr_change_interval = absl::Milliseconds(100);     // changes of in-sync sets are written together (B3)
   std::vector<std::string> features_held_back;                      // synod.features.hold.back (B20)
+  absl::Duration link_sync_interval = absl::Seconds(5);             // synod.link.sync.interval.ms
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes

@@ -10,6 +10,8 @@
 
 namespace synod::broker {
 
+inline constexpr char kReadOnlySetting[] = "synod.read.only";
+
 // Names and meaning are Kafka's topic settings, with - and . as _. -1 (or the largest number) is "no limit" where Kafka
 // says so.
 struct TopicSettings {
@@ -37,6 +39,7 @@ struct TopicSettings {
   int64_t producer_id_expiration_ms = 24 * 3600 * 1000LL;  // of the broker: producer.id.expiration.ms
   int32_t min_insync_replicas = 0;                         // 0: not given: 2 with three replicas or more, else 1 (B6)
   bool unclean_leader_election = false;
+  bool read_only = false;  // synod.read.only
   bool operator==(const TopicSettings&) const = default;
 
   // The age at which a segment is closed: segment.ms less a jitter that differs between partitions and segments, and no

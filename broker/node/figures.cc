@@ -105,6 +105,7 @@ Figures Node::GetFigures() const {
     figures.partitions.truncated += static_cast<int32_t>(directory->quarantine()->truncated().size());
   figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size()) - figures.partitions.truncated;
   CountGroups(&figures);
+  figures.links = links_.reports();
   figures.transactions = apis_.transaction_counts();
   for (const auto& [name, api] : dispatch_.figures())
     figures.requests[std::string(name)] = {api.requests, api.errors, api.bytes_in, api.bytes_out, api.latency};

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/link_report.h"
 #include "broker/model/ids.h"
 #include "coordinator/base/latency_stats.h"
 
@@ -172,6 +173,7 @@ struct Figures {
   QuotaCounts fetch_quotas;
   QuotaCounts request_quotas;  // request_percentage and controller_mutation_rate
 
+  cluster::LinkReports links;
   GroupCounts groups;
   TransactionCounts transactions;
   std::vector<GroupOffset> group_offsets;  // by group, topic, partition

@@ -23,7 +23,8 @@ Node::Node(Parts parts)
       apis_({parts_.options, parts_.image, &config_, parts_.store, &replicas_, parts_.loop, parts_.disk_reads, &random_,
              parts_.clock, parts_.validation},
             &admin_, &groups_, parts_.fetches, users_.throttler(), &dispatch_),
-      waits_(parts_.loop) {
+      waits_(parts_.loop),
+      links_({admin_.parts(), parts_.clock, &replicas_, &groups_, parts_.fetches, parts_.sources}) {
   admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());
   admin_.configs.SetProcess(parts_.process_settings);
 }
@@ -38,6 +39,7 @@ void Node::OnRegistered(const Registration& registration) {
 void Node::OnImage(const cluster::ImageDelta& delta) {
   // Those who serve data first: whoever hears of a new leader through the others finds him leading.
   replicas_.OnImage(delta);
+  links_.OnImage(delta);
   groups_.OnImage(delta);
   apis_.transactions()->OnImage();
   controller_.OnImage(delta);

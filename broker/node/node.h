@@ -21,6 +21,7 @@
 #include "broker/handlers/admin/admin.h"
 #include "broker/handlers/dispatch/dispatch.h"
 #include "broker/handlers/metadata/image_waits.h"
+#include "broker/links/links.h"
 #include "broker/log/volume.h"
 #include "broker/model/options.h"
 #include "broker/node/apis.h"
@@ -59,6 +60,7 @@ class Node {
     auth::ScramUsers* scram_users = nullptr;     // filled from the image; may be null
     users::QuotaWindow quota_window = {};
     handlers::ProcessSettings* process_settings = nullptr;  // may be null
+    protocol::SourceNetwork* sources = nullptr;             // null: no link runs
   };
   explicit Node(Parts parts);
   Node(const Node&) = delete;
@@ -111,6 +113,7 @@ class Node {
   handlers::Admin admin_;
   Apis apis_;
   handlers::ImageWaits waits_;
+  links::Links links_;
   Registration registration_;  // czxid 0: none yet
 };
 

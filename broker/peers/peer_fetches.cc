@@ -66,14 +66,15 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
 void PeerFetches::LogChange(BrokerId broker, const Address& address, const absl::Status& status) {
   Peer& peer = peers_.at(broker);
   const bool was_reachable = std::exchange(peer.reachable, status.ok());
-  const std::string at = HostPort(address.host, address.port);
+  const std::string who = label_.empty() ? absl::StrCat("broker ", broker.value()) : label_;
+  const std::string at = Printable(HostPort(address.host, address.port));
   const std::string reason = Printable(std::string(status.message()));
   if (status.ok()) {
     peer.failures.Reset();
-    if (!was_reachable) SLOG_INFO_LIMITED("connected to broker {} at {}", broker.value(), at);
+    if (!was_reachable) SLOG_INFO_LIMITED("connected to {} at {}", who, at);
   } else if (peer.failures.Admit(reason)) {
-    SLOG_WARN_LIMITED("{} broker {} at {}: {}", was_reachable ? "lost the connection to" : "cannot connect to",
-                      broker.value(), at, reason);
+    SLOG_WARN_LIMITED("{} {} at {}: {}", was_reachable ? "lost the connection to" : "cannot connect to", who, at,
+                      reason);
   }
 }
 

@@ -52,6 +52,11 @@ class PeerFetches final : public protocol::PeerClient {
                 absl::AnyInvocable<void(const Frame&)> done) override;
   // The callback of a link. `buffer` holds the frame, and is null with an error.
   using Take = absl::AnyInvocable<void(const Frame& frame, ReceiveBuffer* buffer)>;
+  void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done);
+  // What the log calls the brokers of another cluster.
+  void set_label(std::string label) { label_ = std::move(label); }
+  // The destructor would wait for it, and a KDC that is down can take long.
+  bool LoginRuns() const { return runner_ != nullptr && runner_->Busy(); }
 
  private:
   struct Peer {
@@ -60,7 +65,6 @@ class PeerFetches final : public protocol::PeerClient {
     net::FailureFilter failures;  // logged since it was last reachable
   };
 
-  void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done);
   // Logs the outcome of a connection if it changes what is known about the broker.
   void LogChange(BrokerId broker, const Address& address, const absl::Status& status);
   // An idle connection to the broker, perhaps a new one. Null: it is not registered.
@@ -74,6 +78,7 @@ class PeerFetches final : public protocol::PeerClient {
   std::unique_ptr<auth::Runner> runner_;            // null without SASL
   net::IoThreads io_threads_;
   std::map<BrokerId, Peer> peers_;
+  std::string label_;
 };
 
 }  // namespace synod::broker::peers

@@ -10,7 +10,7 @@ namespace synod::broker::peers {
 namespace {
 
 constexpr int16_t kHandshakeVersion = 1;
-constexpr int16_t kAuthenticateVersion = 2;
+constexpr int16_t kAuthenticateVersion = 1;  // the newest of Kafka 2.4, which a link may copy
 constexpr int32_t kLoginCorrelationId = 0;
 constexpr char kUndecodable[] = "the response cannot be decoded";
 

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "broker/cluster/link_image.h"
+#include "coordinator/base/log.h"
+
 namespace synod::broker::replication {
 
 void CleanClose::Start(absl::AnyInvocable<void(absl::Status)> done) {
@@ -29,10 +32,14 @@ absl::Status CleanClose::CloseLogs() {
   for (const auto& directory : *parts_.directories) {
     if (!directory->is_open() || directory->slow()) continue;
     absl::Status status;
+    bool linked = false;  // an older release would accept writes, and abort the source's open transactions
     parts_.for_each([&](Partition* partition) {
-      if (status.ok() && partition->directory() == directory.get()) status = partition->log()->CloseCleanly();
+      if (!status.ok() || partition->directory() != directory.get()) return;
+      linked |= parts_.image->links().Following(partition->topic_id()) != nullptr;
+      status = partition->log()->CloseCleanly();
     });
-    if (status.ok()) status = directory->syncs()->CloseWal(directory->path());
+    if (linked) SLOG_INFO("{} has linked topics, so releases before 0.4 cannot start on it", directory->path());
+    if (status.ok()) status = directory->syncs()->CloseWal(directory->path(), /*stays_guarded=*/linked);
     if (status.ok() && parts_.none_postponed()) status = directory->MarkClean();
     first_error.Update(status);
   }

@@ -22,6 +22,7 @@ class CleanClose {
     const LogDirectories* directories = nullptr;
     std::function<void(const std::function<void(Partition*)>&)> for_each;
     std::function<bool()> none_postponed;  // a postponed log may still need recovery
+    const cluster::ClusterImage* image = nullptr;
   };
   explicit CleanClose(Parts parts) : parts_(std::move(parts)) {}
 

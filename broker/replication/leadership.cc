@@ -41,6 +41,13 @@ void Leadership::OnSynced(int64_t synced_offset) {
   Advance();
 }
 
+void Leadership::OnSkippedTo(int64_t offset, absl::Duration now) {
+  OnAppended(high_watermark_, now);
+  copied_end_ = synced_offset_ = high_watermark_ = offset;
+  // The followers have lost nothing, and start over with their next fetch.
+  for (auto& [id, follower] : followers_) follower.synced_offset = -1;
+}
+
 void Leadership::OnFetched(BrokerId id, int64_t czxid, int64_t offset, int64_t log_start_offset, int64_t leader_end,
                            absl::Duration now) {
   now_ = now;
@@ -207,12 +214,16 @@ void Leadership::DropSlow(int64_t leader_end, absl::Duration now, cluster::Parti
   }
 }
 
+cluster::LogPosition Leadership::PositionAt(int64_t offset, LeaderEpoch earlier) const {
+  return {offset > std::max(epoch_start_, copied_end_) ? state_.leader_epoch : earlier, offset};
+}
+
 bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
   if (wanted->isr.size() > 1) {
     wanted->alone_at = {};
   } else if (state_.isr.size() > 1 && assignment_.replicas.size() > 1 && assignment_.compares_logs) {
     if (synced_offset_ < epoch_start_) return false;
-    wanted->alone_at = {synced_offset_ > epoch_start_ ? state_.leader_epoch : epoch_before_, synced_offset_};
+    wanted->alone_at = PositionAt(synced_offset_, epoch_before_);
   }
   return true;
 }
@@ -252,7 +263,7 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
   without.registrations.erase(self_);
   // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
   if (without.isr.size() == 1 && assignment_.compares_logs && high_watermark_ > 0)
-    without.alone_at = {high_watermark_ > epoch_start_ ? state_.leader_epoch : kNoEpoch, high_watermark_};
+    without.alone_at = PositionAt(high_watermark_, kNoEpoch);
   return without;
 }
 

@@ -29,6 +29,7 @@ struct Assignment {
   bool journaled = true;
   std::vector<BrokerId> slow = {};  // whose log directory is slow (B23)
   bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
+  bool linked = false;              // only a link writes to the partition
 };
 
 class Leadership {
@@ -48,6 +49,10 @@ class Leadership {
   // The log grew from `end_before`; followers that had all of it were caught up until now.
   void OnAppended(int64_t end_before, absl::Duration now);
   void OnSynced(int64_t synced_offset);
+  // The records below `end` have the epochs of a link's source.
+  void OnCopied(int64_t end) { copied_end_ = end; }
+  // The log of a linked partition is empty, and starts at this higher offset.
+  void OnSkippedTo(int64_t offset, absl::Duration now);
   // `follower`, in the life that `czxid` names, asked for records from `offset` on; its log agrees with ours up to
   // there. Ignored from an earlier life than one that has fetched.
   void OnFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset, int64_t leader_end,
@@ -74,6 +79,7 @@ class Leadership {
   int64_t replicated_offset() const;
   bool under_min_insync() const { return static_cast<int32_t>(state_.isr.size()) < assignment_.min_insync_replicas; }
   bool under_replicated() const { return state_.isr.size() < assignment_.replicas.size(); }
+  bool linked() const { return assignment_.linked; }
   const cluster::PartitionState& state() const { return state_; }
   // In the present in-sync set, or in the one that is being written.
   bool InMaximalSet(BrokerId id) const;
@@ -143,6 +149,8 @@ class Leadership {
   void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
   // Sets `alone_at` of `wanted`. False: not yet, because records that an earlier leader committed may not be synced.
   bool NoteSoleMember(cluster::PartitionState* wanted) const;
+  // `earlier` is the epoch of the records that precede this leadership.
+  cluster::LogPosition PositionAt(int64_t offset, LeaderEpoch earlier) const;
   bool MayJoin(BrokerId id, const Follower& follower) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
   Removal ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const;
@@ -158,6 +166,7 @@ class Leadership {
   const absl::Duration began_at_;
   bool damaged_ = false;
   bool disk_full_ = false;  // since the last append
+  int64_t copied_end_ = 0;
   int64_t synced_offset_;
   int64_t high_watermark_;
   absl::Duration now_;

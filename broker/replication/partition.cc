@@ -42,7 +42,7 @@ void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::Partiti
   directory_ = directory;
   log_ = std::move(log);
   log_->SettleMarkers(high_watermark_);
-  if (role_ == Role::kLeader && log_->last_epoch() < epoch_) log_->BeginEpoch(epoch_);
+  BeginOwnEpoch();
   // Whoever waited for a sync of the old log is not called.
   if (role_ == Role::kFollower) surroundings_->on_moved(this);
   Sync([this] { OnSynced(); });
@@ -138,7 +138,9 @@ void Partition::CheckInvariants() const {
 
 void Partition::Lead(const cluster::PartitionState& state, Assignment assignment) {
   if (role_ == Role::kLeader && epoch_ == state.leader_epoch) {
+    const bool was_linked = linked();
     leadership_->SetAssignment(std::move(assignment));
+    if (was_linked) BeginOwnEpoch();
     const std::vector<BrokerId> before = leadership_->state().isr;
     leadership_->OnState(state);
     LogInSyncChange(before);
@@ -146,7 +148,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
     return MaybeWantChange();
   }
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
-  log_->BeginEpoch(state.leader_epoch);
+  if (!assignment.linked) log_->BeginEpoch(state.leader_epoch);
   tail_copy_.reset();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
@@ -198,6 +200,10 @@ void Partition::Rest() {
   Notify(PartitionObserver::Change::kRole);
 }
 
+void Partition::BeginOwnEpoch() {
+  if (role_ == Role::kLeader && !linked() && log_->last_epoch() < epoch_) log_->BeginEpoch(epoch_);
+}
+
 void Partition::StopLeading() {
   leadership_.reset();
   AnswerAll(ErrorCode::kNotLeaderOrFollower);
@@ -215,12 +221,16 @@ ErrorCode Partition::CheckLeader(int32_t asked) const {
 log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
   if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  // Producers retry after this error, so one that comes early waits for the promotion.
+  if (linked()) return {ErrorCode::kNotEnoughReplicas, "the topic follows a link; run `synod link promote` first"};
+  if (log_->settings().read_only) return {ErrorCode::kNotEnoughReplicas, "the topic has synod.read.only=true"};
   return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
   if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  if (linked()) return {.error = ErrorCode::kPolicyViolation};
   return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
 }
 
@@ -262,6 +272,7 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
 
 ErrorCode Partition::DeleteBelow(int64_t offset) {
   if (!Intact()) return ErrorCode::kKafkaStorageError;
+  if (linked()) return ErrorCode::kPolicyViolation;
   if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
   if (offset <= log_->start_offset()) return ErrorCode::kNone;
   if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {

@@ -146,7 +146,7 @@ class Partition {
   ErrorCode CheckLeader(int32_t asked) const;
   // One batch, appended and on its way to the disk. Only a leader is asked.
   log::Appended Append(const OwnedBytes& batch);
-  // The same for a marker. Its only error is kKafkaStorageError.
+  // The same for a marker. Its only error is kKafkaStorageError, unless the partition is linked.
   log::Appended AppendMarker(const TransactionMarker& marker);
   // `done` is called once, perhaps within this call: kNone when the high watermark has reached `offset`;
   // kNotEnoughReplicasAfterAppend when all that are in sync have it and they are too few; kNotLeaderOrFollower when
@@ -159,6 +159,16 @@ class Partition {
   // As WhenReplicated: kNone when no registered replica begins below `offset` any more.
   Wait WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
   int64_t low_watermark() const;
+
+  // ---- leading: a link ----
+  // It leads, and takes only copied batches.
+  bool linked() const { return leadership_.has_value() && leadership_->linked(); }
+  // Errors as of PartitionLog::AppendAsFollower. REQUIRES: linked(), and the batches' epochs are below epoch().
+  absl::Status AppendCopied(const OwnedBytes& batches);
+  // Deletes the committed records below `offset`, or starts over there if the log ends earlier. REQUIRES: linked().
+  void FollowSourceStart(int64_t offset);
+  // Rests, sets the records from `offset` on aside (B28), and truncates them. False: call again later.
+  bool Rewind(int64_t offset);
 
   // ---- leading: followers ----
   // A follower's log agrees with this one up to `offset`, and it asks for more: it has everything below.
@@ -218,6 +228,8 @@ class Partition {
   void AnswerUpTo(Waits* waits, int64_t offset, ErrorCode error);
   void AnswerAll(ErrorCode error);
   void StopLeading();
+  // The log of a linked partition gets no epoch of its own until it is promoted (C2).
+  void BeginOwnEpoch();
   void LogInfo(std::string kind, std::string detail);
   // Logs how the in-sync set differs from `before`.
   void LogInSyncChange(const std::vector<BrokerId>& before);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/topic_config.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -63,6 +64,10 @@ void ReplicaRoles::Rest(Partition* partition) {
 }
 
 void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info) {
+  if (!Rewind(partition, info.state->leader_epoch)) {
+    rewinding_.insert(partition->name());
+    return;
+  }
   const cluster::JournalEntry& synced =
       partition->directory()->journal()->Synced({partition->topic_id(), partition->name().partition});
   Assignment assignment = AssignmentOf(*partition, info);
@@ -72,9 +77,21 @@ void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info
   partition->Lead(*info.state, std::move(assignment));
 }
 
+// A permit comes with a higher epoch floor, so no follower has reported an offset in the epoch that truncates.
+bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
+  const cluster::LinkedTopic* const topic = parts_.image->links().Following(partition->topic_id());
+  if (topic == nullptr || epoch < topic->epoch_floor || epoch == partition->epoch()) return true;
+  const cluster::LinkedPartition permit = topic->partition(partition->name().partition);
+  const log::PartitionLog& log = *partition->log();
+  if (permit.rewind_offset < 0 || log.end_offset() <= permit.rewind_offset || log.last_epoch() != permit.rewind_epoch)
+    return true;
+  return partition->Rewind(permit.rewind_offset);
+}
+
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
   Assignment assignment{.replicas = info.replicas, .slow = info.slow};
   assignment.compares_logs = cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
+  assignment.linked = parts_.image->links().Following(partition.topic_id()) != nullptr;
   auto add = [&](BrokerId id) {
     const cluster::BrokerInfo* broker = parts_.image->broker(id);
     if (broker == nullptr || Contains(info.offline, id) ||

@@ -1,6 +1,9 @@
 // Makes a hosted replica lead, follow or rest, as its partition's state says (B3, B21, K10).
 #pragma once
 
+#include <set>
+#include <utility>
+
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/ids.h"
 #include "broker/replication/fetchers.h"
@@ -30,15 +33,21 @@ class ReplicaRoles {
   // It neither leads nor follows, whatever the state says.
   void Rest(Partition* partition);
 
+  // The leaders that wait for their truncated records to be set aside. Call Set for them again.
+  std::set<TopicPartition> TakeRewinding() { return std::exchange(rewinding_, {}); }
+
   // They hold until the broker begins to close.
   void CheckInvariants() const;
 
  private:
   // Leads at once, but commits records and admits a replica only when the journal on the disk says so (K10).
   void Lead(Partition* partition, const cluster::PartitionInfo& info);
+  // Applies the permit of `synod link rewind`, if there is one (C3). False: it may not lead yet.
+  bool Rewind(Partition* partition, LeaderEpoch epoch) const;
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
 
   const Parts parts_;
+  std::set<TopicPartition> rewinding_;
 };
 
 }  // namespace synod::broker::replication

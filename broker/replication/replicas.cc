@@ -52,7 +52,7 @@ Replicas::Replicas(Parts parts)
       opener_({&surroundings_, parts_.image, &progress_, &directories_, &hosted_, &offline_, &lost_, &remover_, &moves_,
                &fetchers_}),
       clean_close_({&deadlines_, &directories_, std::bind_front(&HostedReplicas::ForEach, &hosted_),
-                    [this] { return opener_.postponed().empty(); }}),
+                    [this] { return opener_.postponed().empty(); }, parts_.image}),
       disk_failures_({parts_.image, &progress_, &deadlines_, &directories_, &hosted_, &offline_, &opener_,
                       &clean_close_, parts_.on_fatal, std::bind_front(&Replicas::Update, this), [this] {
                         if (complete_) OnImageComplete();
@@ -256,6 +256,7 @@ void Replicas::RetryPostponed() {
   const size_t unassigned = opener_.ForgetUnassigned();
   if (remover_.TakePostponed() || unassigned > 0) remover_.RemoveStrays();
   for (const TopicPartition& name : std::set<TopicPartition>(opener_.postponed())) Update(name);
+  for (const TopicPartition& name : roles_.TakeRewinding()) Update(name);
   for (const auto& directory : directories_) {
     if (opener_.KnowsAllLogs()) directory->contents()->high_watermarks.clear();
     if (!directory->responsive()) continue;

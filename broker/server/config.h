@@ -37,10 +37,11 @@ struct Listener {
 struct BrokerConfig {
   // options.id is kNoBroker if the ensemble is to draw one (broker.id=-1 or not there).
   BrokerOptions options;
-  int32_t reserved_broker_max_id = 1000;      // reserved.broker.max.id: drawn ids lie above it
-  std::vector<std::string> removed_log_dirs;  // synod.log.dirs.removed: directory ids
-  int64_t wal_bytes = 256 << 20;              // synod.log.wal.bytes
-  std::vector<Listener> listeners;            // never empty
+  int32_t reserved_broker_max_id = 1000;             // reserved.broker.max.id: drawn ids lie above it
+  std::vector<std::string> removed_log_dirs;         // synod.log.dirs.removed: directory ids
+  int64_t wal_bytes = 256 << 20;                     // synod.log.wal.bytes
+  std::string link_config_dir = "/etc/synod/links";  // synod.link.config.dir
+  std::vector<Listener> listeners;                   // never empty
   // What is told to clients, and written into the ensemble. [0] is for the other brokers. A port of 0 stands for the
   // one that its listener got.
   std::vector<cluster::Endpoint> endpoints;

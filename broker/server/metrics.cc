@@ -243,6 +243,19 @@ void Quotas(const node::Figures& f, PrometheusText* out) {
   out->Add(f.fetch_quotas.meters, fetch);
 }
 
+void LinkMetrics(const cluster::LinkReports& links, PrometheusText* out) {
+  out->Gauge("synod_broker_link_partitions", "Partitions that this broker copies from a link's source");
+  for (const auto& [name, report] : links) out->Add(report.partitions, {{"link", name}});
+  out->Gauge("synod_broker_link_lag_records", "Offsets that the source has and those partitions lack");
+  for (const auto& [name, report] : links) out->Add(report.lag.records, {{"link", name}});
+  out->Gauge("synod_broker_link_lag_seconds", "Longest time since one of them had all that the source had");
+  for (const auto& [name, report] : links) out->Add(report.lag.seconds, {{"link", name}});
+  out->Gauge("synod_broker_link_faults", "Faults of a link's partitions, topics, groups and ACLs, by reason");
+  for (const auto& [name, report] : links) {
+    for (const auto& [reason, count] : report.fault_counts) out->Add(count, {{"link", name}, {"reason", reason}});
+  }
+}
+
 void Process(const process::ProcessUse& use, PrometheusText* out) {
   out->AddProcessUse(use.cpu_us, use.resident_bytes);
   out->Gauge("process_open_fds", "Open file descriptors").Add(use.open_files);
@@ -262,6 +275,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   Groups(figures, &out);
   Transactions(figures.transactions, &out);
   Quotas(figures, &out);
+  LinkMetrics(figures.links, &out);
   Process(process, &out);
   return out.Take();
 }

@@ -25,6 +25,7 @@
 #include "broker/server/audit_log.h"
 #include "broker/server/dynamic_settings.h"
 #include "broker/server/ensemble_security.h"
+#include "broker/server/link_network.h"
 #include "broker/server/listener_security.h"
 #include "broker/server/volumes.h"
 #include "coordinator/base/host_port.h"
@@ -148,6 +149,7 @@ struct Server::Impl {
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
   std::unique_ptr<peers::PeerFetches> fetches;
+  LinkNetwork sources{&loop, config.link_config_dir, Threads(config.replica_fetchers)};
   std::unique_ptr<DynamicSettings> settings;
   std::unique_ptr<node::Node> node;
   std::unique_ptr<coordination::ImageWatcher> watcher;
@@ -292,6 +294,7 @@ void Server::Impl::BuildNode() {
   parts.store = guarded_store.get();
   parts.image = &image;
   parts.fetches = fetches.get();
+  parts.sources = &sources;
   parts.seed = SystemRandom();
   parts.audit = audit.get();
   parts.on_fatal = hooks.fatal;

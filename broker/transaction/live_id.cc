@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/link_rules.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -87,7 +88,8 @@ void LiveId::Run() {
   if (waiting_.empty()) return version_ < 0 ? shared_->on_unused(this) : void();
   if (!loaded_) return;
   const Context context{shared_->clock->WallMillis(), shared_->image->history().id,
-                        [this] { return shared_->new_producer_id(tenure_.claim.slot); }};
+                        [this] { return shared_->new_producer_id(tenure_.claim.slot); },
+                        cluster::FirstProducerId(shared_->image->expected_cluster_id())};
   Record next = record_;
   bool closed = false;  // no further operation joins this write
   for (const auto& open : std::exchange(waiting_, {})) {

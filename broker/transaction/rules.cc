@@ -40,7 +40,9 @@ bool EndedWith(bool commit, State state) {
 
 ErrorCode RaiseEpoch(const Context& context, Bump bump, State state, Record* record) {
   Producer next{record->producer.id, static_cast<int16_t>(record->producer.epoch + 1)};
-  if (record->producer.epoch == kLastEpoch) {
+  const bool replaces_low_id =
+      bump == Bump::kSuccessor && state == State::kEmpty && next.id < context.first_producer_id;
+  if (record->producer.epoch == kLastEpoch || replaces_low_id) {
     const std::optional<int64_t> id = context.new_producer_id();
     if (!id) return ErrorCode::kConcurrentTransactions;
     next = {*id, 0};

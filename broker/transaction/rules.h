@@ -21,6 +21,7 @@ struct Context {
   int64_t now_ms = 0;
   int64_t history = 0;
   std::function<std::optional<int64_t>()> new_producer_id;
+  int64_t first_producer_id = 0;  // a lower one may also occur in copied batches (C5)
 };
 
 // InitProducerId: aborts an ongoing transaction and fences its producer (T6). `claimed` has id -1 for a new producer.

@@ -22,6 +22,7 @@ std::vector<Target> OtherTargets() {
       {"zookeeper_peer", RunZooKeeperPeer},
       {"kafka_frames", RunKafkaFrames, 0, KafkaFramesSeeds},
       {"kafka_sasl", RunKafkaSasl, 0, KafkaSaslSeeds},
+      {"link_source", RunLinkSource, 0, RecordBatchSeeds},
       {"console_batch", RunConsoleBatch, 0, RecordBatchSeeds},
       {"sasl_message", RunSaslMessage, 0, SaslMessageSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},

@@ -91,6 +91,7 @@ void RunRecordBatch(const Target& target, std::string_view input);
 std::vector<Seed> RecordBatchSeeds();
 // Batches and a consumer's assignment, as the console reads them.
 void RunConsoleBatch(const Target& target, std::string_view input);
+void RunLinkSource(const Target& target, std::string_view input);
 // Messages of PLAIN, SCRAM or OAUTHBEARER, one a line; also a credential, a key set or a token response.
 void RunSaslMessage(const Target& target, std::string_view input);
 std::vector<Seed> SaslMessageSeeds();

@@ -60,6 +60,7 @@ const std::vector<std::string_view> kDeterministic = {
     "broker/group/",
     "broker/transaction/",
     "broker/controller/",
+    "broker/links/",
     "broker/node/",
 };
 

@@ -23,6 +23,7 @@ struct Wish {
   uint64_t seeds = 1;
   double minutes = 0;  // not 0: as many seeds as fit
   bool brokers = false;
+  bool links = false;
   bool until_failure = false;
   bool shrink = false;
 };
@@ -31,6 +32,7 @@ struct Wish {
 std::string Replay(const Wish& wish, const RunOptions& run) {
   std::string line = "scripts/sim.sh";
   if (wish.brokers) line += " --brokers";
+  if (wish.links) line += " --links";
   if (run.machines != 0) line += " --servers " + std::to_string(run.machines);
   line += " --seed " + std::to_string(run.seed);
   for (size_t i = 0; i < run.faults.size(); ++i) line += (i == 0 ? " --faults " : ",") + std::to_string(run.faults[i]);
@@ -42,6 +44,7 @@ std::string Report(const Wish& wish, const RunOptions& run, const std::string& f
 }
 
 RunResult Run(const Wish& wish, const RunOptions& run) {
+  if (wish.links) return synod::sim::RunApart(synod::sim::RunLinkedClusters, run);
   return synod::sim::RunApart(wish.brokers ? synod::sim::RunBrokers : synod::sim::RunEnsemble, run);
 }
 
@@ -65,6 +68,7 @@ int main(int argc, char** argv) {
   app.add_option("--seeds", wish.seeds, "Number of seeds to run, starting at --seed");
   app.add_option("--minutes", wish.minutes, "Run seeds for this long, starting at --seed");
   app.add_flag("--brokers", wish.brokers, "Also simulate brokers and their clients");
+  app.add_flag("--links", wish.links, "As --brokers, with a second cluster that copies the first");
   app.add_option("--servers", wish.run.machines, "3 or 5 (brokers: 3 to 5); by default the seed decides");
   app.add_option("--faults", wish.run.faults, "Inject only these faults, numbered as by --shrink")->delimiter(',');
   app.add_flag("--until-failure", wish.until_failure, "Stop at the first seed that fails");

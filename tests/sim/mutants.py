@@ -116,6 +116,7 @@ class Builder:
 def hunt(builder, objects, mutant, seeds):
     """The seed that found it and what it said, or (None, ""). Raises ValueError if that seed fails without the mutant too."""
     kind = ["--brokers"] if mutant.file.startswith(OF_BROKERS) else []
+    kind += ["--links"] if mutant.name.startswith("links:") else []
     words = [builder.link(objects, "synod-sim"), *kind, "--seeds", str(seeds), "--until-failure"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE)

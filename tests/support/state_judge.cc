@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/link_znodes.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -22,6 +23,8 @@ void StateJudge::See(const std::vector<broker::cluster::ZnodeChange>& changes) {
       std::optional<PartitionState> state;
       if (change.data.has_value()) state = *broker::cluster::DecodePartitionState(*change.data, change.version);
       SeeState({path.name, path.number}, state);
+    } else if (path.kind == ImagePath::Kind::kLinkedTopic && change.data.has_value()) {
+      link_floors_.insert(broker::cluster::DecodeLinkedTopic(*change.data, change.version)->epoch_floor);
     } else if (path.kind == ImagePath::Kind::kGroupSlot) {
       const broker::cluster::GroupSlot slot = *broker::cluster::DecodeGroupSlot(*change.data, change.version);
       Expect(restored_ ? slot.epoch > slots_[path.number].epoch : slot.epoch == slots_[path.number].epoch + 1,
@@ -79,7 +82,8 @@ void StateJudge::SeeState(const TopicPartition& partition, const std::optional<P
 
 void StateJudge::SeeElection(const std::string& what, const PartitionState& before, const PartitionState& now) {
   ++elections_;
-  Expect(now.leader_epoch == before.leader_epoch + 1, what + ": an epoch was skipped");
+  Expect(now.leader_epoch == before.leader_epoch + 1 || link_floors_.contains(now.leader_epoch),
+         what + ": an epoch was skipped");
   Expect(now.controller_epoch == controller_epoch_, what + ": by a controller whose time was over");
   if (before.unused) {  // it may begin anew, with anybody
     begun_anew_ += Contains(before.isr, now.leader) ? 0 : 1;

@@ -48,6 +48,7 @@ class StateJudge {
   std::map<std::pair<TopicPartition, broker::LeaderEpoch>, broker::BrokerId> leaders_;
   std::map<int32_t, broker::cluster::GroupSlot> slots_;
   std::set<TopicPartition> unrecovered_;
+  std::set<broker::LeaderEpoch> link_floors_;
   bool restored_ = false;
   int64_t controller_epoch_ = 0;
   uint64_t elections_ = 0;

@@ -36,6 +36,7 @@ class Admin {
     metadata.OnImage();
     waits_.OnImage(delta);
   }
+  const AdminParts& parts() const { return parts_; }
 
  private:
   cluster::TopicConfig config_;

@@ -251,6 +251,9 @@ void FetchSession::CompareLogs(Entry* entry) {
   if (wish.last_fetched_epoch >= 0) {
     const log::EpochEnd end = log.EndOfEpoch(LeaderEpoch(wish.last_fetched_epoch));
     if (end.end_offset < 0) {
+      // A linked log lacks its leader's epoch, which consumers know, and an empty one may have no epoch at all (C2).
+      const bool proves_nothing = reader_.kind == Reader::Kind::kConsumer || log.last_epoch() == kNoEpoch;
+      if (entry->partition->linked() && proves_nothing && wish.fetch_offset <= log.end_offset()) return;
       // It is ahead of an epoch that never was here: an unclean election. All that is common is below our end.
       entry->diverging = {log.last_epoch(), log.end_offset()};
     } else if (end.epoch.value() < wish.last_fetched_epoch || end.end_offset < wish.fetch_offset) {

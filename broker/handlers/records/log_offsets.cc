@@ -34,6 +34,13 @@ int16_t SinceVersion(int64_t timestamp) {
   return timestamp == kEarliestPendingUpload ? 11 : INT16_MAX;
 }
 
+// A linked log lacks the later epochs that clients learn from ListOffsets and from copied group offsets (C2).
+log::EpochEnd EndOfEpochIn(const replication::Partition& partition, LeaderEpoch epoch) {
+  const log::PartitionLog& log = *partition.log();
+  if (!partition.linked() || epoch <= log.last_epoch() || epoch > partition.epoch()) return log.EndOfEpoch(epoch);
+  return {log.last_epoch() == kNoEpoch ? epoch : log.last_epoch(), log.end_offset()};
+}
+
 }  // namespace
 
 void LogOffsets::List(const RequestInfo& info, const protocol::ListOffsetsRequest& request,
@@ -137,7 +144,7 @@ void LogOffsets::FindEpochEnds(const RequestInfo&, const protocol::OffsetForLead
       const Led led = FindLed(parts_, topic.topic, asked.partition, asked.current_leader_epoch);
       found.error_code = static_cast<int16_t>(led.error);
       if (led.error != ErrorCode::kNone) continue;
-      const log::EpochEnd end = led.partition->log()->EndOfEpoch(LeaderEpoch(asked.leader_epoch));
+      const log::EpochEnd end = EndOfEpochIn(*led.partition, LeaderEpoch(asked.leader_epoch));
       found.leader_epoch = end.epoch.value();
       found.end_offset = end.end_offset;
       if (asked.leader_epoch <= led.partition->epoch().value()) continue;

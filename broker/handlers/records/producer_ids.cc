@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/dispatch/unsupported.h"
 #include "broker/transaction/record.h"
@@ -83,11 +84,21 @@ void ProducerIds::TakeBlock() {
     // Each block takes a zxid, so all blocks of a lost history lie below kBlock times the first zxid of this one (K13).
     if (const std::optional<cluster::Value>& cluster_id = values->back())
       block.first = std::max(block.first, kBlock * std::min(cluster_id->mzxid, INT64_MAX / kBlock / 2));
+    std::vector<cluster::Write> writes;
+    if (const int64_t lowest = cluster::FirstProducerId(parts_.image->expected_cluster_id()); block.first < lowest) {
+      // An earlier release gave out the ids below this one, which `synod link promote` compares with copied ones (C5).
+      if (value.has_value()) {
+        writes.push_back(
+            cluster::Write::Put(std::string(cluster::kLowProducerIdsPath), cluster::EncodeNumber(block.first)));
+        writes.back().make_parents = true;
+      }
+      block.first = lowest;
+    }
     block.last = block.first + kBlock - 1;
     const std::string data = cluster::EncodeProducerIdBlock(block);
-    cluster::Write write =
-        value.has_value() ? cluster::Write::Set(path, data, value->version) : cluster::Write::Create(path, data);
-    parts_.store->Commit({std::move(write)}, [this, block](const cluster::WriteOutcome& outcome) {
+    writes.push_back(value.has_value() ? cluster::Write::Set(path, data, value->version)
+                                       : cluster::Write::Create(path, data));
+    parts_.store->Commit(std::move(writes), [this, block](const cluster::WriteOutcome& outcome) {
       if (outcome.result == cluster::WriteResult::kDone) return OnBlock(block);
       if (outcome.result == cluster::WriteResult::kNotDone) return Fail(ErrorCode::kCoordinatorNotAvailable);
       // Another broker was quicker; or this block may be taken and is nobody's.

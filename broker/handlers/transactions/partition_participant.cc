@@ -137,6 +137,10 @@ void PartitionParticipant::WriteMarker(const Step& step, StepReply reply) {
     return reply({ErrorCode::kInvalidRequest});
   replication::Partition* const partition = LeaderOf(step);
   if (partition == nullptr) return reply({ErrorCode::kNotLeaderOrFollower});
+  if (partition->linked()) {  // its transactions end with the source's markers
+    admissions_.erase(KeyOf(step));
+    return reply({});
+  }
   if (IsAboveFloor(*partition, step, step.number) &&
       (!step.restored || ConcernsOpenTransaction(*partition->log(), step))) {
     admissions_.erase(KeyOf(step));  // first, because appending may let a connection begin its next request
@@ -181,7 +185,7 @@ void PartitionParticipant::Sweep() {
            nullptr;
   });
   parts_.replicas->ForEach([this](const replication::Partition* partition) {
-    if (partition->leadership() == nullptr) return;
+    if (partition->leadership() == nullptr || partition->linked()) return;
     for (const auto& [producer_id, open] : partition->log()->open_transactions())
       Ask(*partition, StepFor(transaction::kInquireStep, *partition, producer_id, open.epoch),
           [](const StepResult&) {});

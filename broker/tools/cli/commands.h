@@ -14,6 +14,7 @@ void AddTopic(CLI::App& app, Environment& env, Run& run);        // topic_comman
 void AddGroup(CLI::App& app, Environment& env, Run& run);        // group_commands.cc
 void AddTransaction(CLI::App& app, Environment& env, Run& run);  // transaction_commands.cc
 void AddBroker(CLI::App& app, Environment& env, Run& run);       // broker_commands.cc
+void AddLink(CLI::App& app, Environment& env, Run& run);         // links/link_command.cc
 void AddUser(CLI::App& app, Environment& env, Run& run);         // user_commands.cc
 void AddProduce(CLI::App& app, Environment& env, Run& run);      // produce_command.cc
 void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_command.cc

@@ -258,6 +258,7 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
     cluster.health.AddPartition(name.topic, info.state->leader.value(), broker::Numbers(info.replicas),
                                 broker::Numbers(info.state->isr), broker::Numbers(info.adding));
   }
+  SYNOD_RETURN_IF_ERROR(ReadLinks(root, &cluster.health));
   if (cluster.health.without_leader == 0) return cluster;
   SYNOD_ASSIGN_OR_RETURN(const auto recoveries,
                          Children(root + std::string(layout::kRecoveryStatusesPath), /*with_data=*/true));
@@ -269,6 +270,20 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
     }
   }
   return cluster;
+}
+
+absl::Status StoredClusterReader::ReadLinks(const std::string& root, kafka::ClusterHealth* health) {
+  SYNOD_ASSIGN_OR_RETURN(const auto links,
+                         Children(root + std::string(broker::cluster::kLinksPath), /*with_data=*/false));
+  if (links.empty()) return absl::OkStatus();
+  for (const client::ListEntry& link : links) health->links[link.name] = {};
+  SYNOD_ASSIGN_OR_RETURN(const auto reports,
+                         Children(root + std::string(broker::cluster::kLinkReportsPath), /*with_data=*/true));
+  for (const client::ListEntry& report : reports) {
+    if (int32_t id = 0; absl::SimpleAtoi(report.name, &id) && health->online.contains(id))
+      broker::cluster::AddLinkReports(report.data.value_or(""), &health->links);
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<std::string>> StoredClusterReader::FindRoots() {

@@ -51,6 +51,7 @@ class StoredClusterReader {
   // Empty if the znode does not exist.
   absl::StatusOr<std::vector<client::ListEntry>> Children(const std::string& path, bool with_data);
   absl::StatusOr<std::vector<client::ReadResult>> ReadEach(const std::vector<client::ReadOperation>& operations);
+  absl::Status ReadLinks(const std::string& root, kafka::ClusterHealth* health);
 
   client::Client& client_;
   const client::ReadStrength strength_;

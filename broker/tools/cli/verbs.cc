@@ -6,8 +6,8 @@ namespace synod::cli {
 
 void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
   env.monitor_brokers = &MonitorBrokers;
-  for (auto add :
-       {&AddTopic, &AddGroup, &AddTransaction, &AddBroker, &AddUser, &AddProduce, &AddConsume, &AddCluster, &AddHealth})
+  for (auto add : {&AddTopic, &AddGroup, &AddTransaction, &AddBroker, &AddLink, &AddUser, &AddProduce, &AddConsume,
+                   &AddCluster, &AddHealth})
     add(app, env, run);
 }
 

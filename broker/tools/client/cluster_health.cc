@@ -1,6 +1,7 @@
 #include "broker/tools/client/cluster_health.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -112,6 +113,23 @@ void AddRefusedWrites(const ClusterHealth& cluster, HealthVerdict* verdict) {
               "See docs/runbooks.md#when-the-clusters-znodes-are-gone."};
 }
 
+// Names one link: the first with a fault, or else the one that is furthest behind.
+void AddLinkState(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  const auto worst = std::ranges::max_element(cluster.links, {}, [](const auto& link) {
+    return std::tuple(!link.second.faults.empty(), link.second.partitions > 0, link.second.lag.seconds);
+  });
+  if (worst == cluster.links.end()) return;
+  const std::string name = Printable(worst->first);
+  const broker::cluster::LinkReport& report = worst->second;
+  if (!report.faults.empty() && verdict->level == "ok")
+    *verdict = {"warning", "All partitions have a leader.", "See `synod link describe " + name + "`."};
+  if (report.partitions > 0)
+    absl::StrAppend(&verdict->summary, " Link ", name, " is ", report.lag.records, " records and ", report.lag.seconds,
+                    " s behind.");
+  if (!report.faults.empty())
+    absl::StrAppend(&verdict->summary, " Link ", name, " has a fault: ", report.faults.front().ToString(), ".");
+}
+
 void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
   std::set<int32_t> ids;
   for (const auto& [id, condition] : cluster.conditions) {
@@ -185,6 +203,7 @@ HealthVerdict ClusterHealth::Assess() const {
   AddRecoveryWaits(*this, &verdict);
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
+  AddLinkState(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   return verdict;
 }

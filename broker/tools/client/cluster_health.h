@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/link_report.h"
+
 namespace synod::kafka {
 
 struct HealthVerdict {
@@ -46,7 +48,7 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem, then a faulty log directory and the brokers in maintenance.
+  // Names the worst problem, then a faulty log directory, the links, and the brokers in maintenance.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;
@@ -55,6 +57,7 @@ struct ClusterHealth {
   bool has_controller = true;
   bool has_cluster_id = true;
   BrokerConditions conditions;
+  broker::cluster::LinkReports links;
   // A partition without a leader whose recovery, or comparison of logs, waits for a broker.
   struct Wait {
     std::string partition;

@@ -71,9 +71,11 @@ absl::StatusOr<std::map<std::string, GroupDescription>> DescribeGroups(KafkaConn
 }
 
 absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
-                                                                std::span<const std::string> groups, size_t max_bytes) {
+                                                                std::span<const std::string> groups, size_t max_bytes,
+                                                                bool require_stable) {
   constexpr int16_t kManyGroups = 8;
   broker::protocol::OffsetFetchRequest request;
+  request.require_stable = require_stable;
   for (const std::string& group : groups) request.groups.emplace_back().group_id = group;
   const bool single = groups.size() == 1;
   if (single) request.group_id = groups[0];

@@ -66,7 +66,8 @@ struct Committed {
 };
 absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
                                                                 std::span<const std::string> groups,
-                                                                size_t max_bytes = kMaxResponseBytes);
+                                                                size_t max_bytes = kMaxResponseBytes,
+                                                                bool require_stable = false);
 
 // Commits in the name of a group that has no members.
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,

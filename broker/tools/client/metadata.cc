@@ -46,7 +46,8 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection, const TopicNam
     topic.error_code = listed.error_code;
     topic.id.assign(listed.topic_id.bytes.begin(), listed.topic_id.bytes.end());
     for (auto& p : listed.partitions)
-      topic.partitions[p.partition_index] = {p.leader_id, std::move(p.replica_nodes), std::move(p.isr_nodes)};
+      topic.partitions[p.partition_index] = {p.leader_id, std::move(p.replica_nodes), std::move(p.isr_nodes),
+                                             p.leader_epoch};
   }
   return metadata;
 }

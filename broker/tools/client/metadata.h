@@ -17,6 +17,7 @@ namespace synod::kafka {
 struct Partition {
   int32_t leader = -1;  // -1: none
   std::vector<int32_t> replicas, in_sync;
+  int32_t leader_epoch = -1;
 };
 struct Topic {
   std::string id;

@@ -122,6 +122,10 @@ std::shared_ptr<const kafka::BrokerConditions> Cluster::GetConditions(const Meta
   return *conditions_.Get([&] { return registry_.Conditions(metadata); });
 }
 
+std::shared_ptr<const broker::cluster::LinkReports> Cluster::GetLinkReports(const kafka::BrokerConditions& brokers) {
+  return *link_reports_.Get([&] { return registry_.LinkReports(brokers); });
+}
+
 std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name, const FoundTopic& found) {
   return *details_.Get(name, [&] {
     const std::vector<TopicPartition> partitions = PartitionsOf(name, *found.topic);

@@ -53,6 +53,7 @@ class Cluster {
   absl::StatusOr<FoundTopic> FindTopic(const std::string& name);
   std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata, std::chrono::milliseconds max_age = kCacheTime);
   std::shared_ptr<const kafka::BrokerConditions> GetConditions(const Metadata& metadata);
+  std::shared_ptr<const broker::cluster::LinkReports> GetLinkReports(const kafka::BrokerConditions& brokers);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
@@ -75,6 +76,7 @@ class Cluster {
   std::string last_responder_;  // used only while metadata_ loads
   Cached<Sizes> sizes_;
   Cached<kafka::BrokerConditions> conditions_;
+  Cached<broker::cluster::LinkReports> link_reports_;
   CachedByName<TopicDetails> details_;
 };
 

@@ -104,6 +104,18 @@ kafka::BrokerConditions Registry::Conditions(const Metadata& metadata) const {
   return conditions;
 }
 
+broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions& brokers) const {
+  broker::cluster::LinkReports links;
+  const auto add_link = [&](const service::ListEntry& entry) { links[entry.name] = {}; };
+  const auto add_report = [&](const service::ListEntry& entry) {
+    if (int32_t id = 0; absl::SimpleAtoi(entry.name, &id) && brokers.contains(id))
+      broker::cluster::AddLinkReports(entry.data.value_or(""), &links);
+  };
+  if (!brokers.empty() && ForEachChild(broker::cluster::kLinksPath, add_link).ok())
+    ForEachChild(broker::cluster::kLinkReportsPath, add_report).IgnoreError();
+  return links;
+}
+
 absl::StatusOr<Metadata> Registry::Assignments() const {
   Metadata metadata;
   size_t partitions = 0;

@@ -29,6 +29,8 @@ class Registry {
   absl::StatusOr<Metadata> Assignments() const;
   // Of the brokers in `metadata` that are registered here, as far as their znodes can be read.
   kafka::BrokerConditions Conditions(const Metadata& metadata) const;
+  // What those brokers report about the links to other clusters.
+  broker::cluster::LinkReports LinkReports(const kafka::BrokerConditions& brokers) const;
 
  private:
   absl::Status ForEachChild(std::string_view path, const std::function<void(const service::ListEntry&)>& visit) const;

@@ -133,6 +133,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   kafka::ClusterHealth health;
   health.has_controller = metadata.controller >= 0;
   health.conditions = *cluster.GetConditions(metadata);
+  health.links = *cluster.GetLinkReports(health.conditions);
   for (const auto& [id, broker] : metadata.brokers) {
     health.online.insert(id);
     health.duties[id] = {};

@@ -27,6 +27,11 @@ bool Runner::Run(const std::shared_ptr<Exchange>& exchange, std::string message,
   return true;
 }
 
+bool Runner::Busy() {
+  const std::lock_guard lock(mutex_);
+  return running_ + jobs_.size() > 0;
+}
+
 void Runner::Work() {
   std::unique_lock lock(mutex_);
   while (!stopping_) {
@@ -39,9 +44,11 @@ void Runner::Work() {
     } else if (!jobs_.empty()) {
       Job job = std::move(jobs_.front());
       jobs_.pop_front();
+      ++running_;
       lock.unlock();
       Execute(std::move(job));
       lock.lock();
+      --running_;
     } else if (failures_.empty()) {
       changed_.wait(lock);
     } else {

@@ -35,6 +35,8 @@ class Runner {
   // full, and neither is called.
   [[nodiscard]] bool Run(const std::shared_ptr<Exchange>& exchange, std::string message,
                          absl::AnyInvocable<void(Step)> done);
+  // Whether the destructor would wait for a step.
+  bool Busy();
 
  private:
   struct Job {
@@ -56,6 +58,7 @@ class Runner {
   std::condition_variable changed_;
   std::deque<Job> jobs_;
   std::deque<Failure> failures_;  // by due time
+  size_t running_ = 0;
   bool stopping_ = false;
   std::vector<std::thread> workers_;
 };

@@ -48,6 +48,7 @@ void Administrator::Create(const std::string& topic, int32_t partitions, int16_t
                                  {"segment.ms", "200"},
                                  {"min.cleanable.dirty.ratio", "0.01"}};
   }
+  if (topic == kExpiringTopic) request.topics[0].configs = {{"retention.bytes", "4000"}, {"segment.bytes", "2000"}};
   request.timeout_ms = 2000;
   Ask(request, 5, [=, this](const CreateTopicsResponse* answer) {
     const auto error =

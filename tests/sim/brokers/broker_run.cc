@@ -16,6 +16,7 @@
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
 #include "tests/sim/brokers/groups/workload.h"
+#include "tests/sim/brokers/links/second_site.h"
 #include "tests/sim/brokers/memory_below.h"
 #include "tests/sim/brokers/offset_path.h"
 #include "tests/sim/brokers/producer.h"
@@ -85,7 +86,7 @@ class AbortNotice {
 
 class Cluster {
  public:
-  Cluster(const RunOptions& options, bool hide_restores)
+  Cluster(const RunOptions& options, bool hide_restores, bool linked = false)
       : options_(options),
         world_(options.seed),
         random_(world_.random().Fork()),
@@ -134,6 +135,17 @@ class Cluster {
                                    &counts_, common.transaction_sweep_interval});
     groups_ = std::make_unique<GroupWorkload>(&world_, &network_, NextClient(), brokers,
                                               tenant_ != nullptr ? tenant_->client() : nullptr, &group_checker_);
+    if (linked) {
+      second_site_ = std::make_unique<SecondSite>(SecondSite::Parts{options.seed,
+                                                                    &world_,
+                                                                    &network_,
+                                                                    {below_.get(), &judge_, &brokers_},
+                                                                    restores_ != nullptr,
+                                                                    common,
+                                                                    &counts_,
+                                                                    std::bind_front(&Cluster::Say, this),
+                                                                    std::bind_front(&Cluster::AwaitSecondSite, this)});
+    }
     if (restores_ == nullptr) return;
     restores_->Observe([this](const auto& nodes) {
       transactions_->OnRestore(nodes);
@@ -150,6 +162,7 @@ class Cluster {
     admin_->Create(kBalancesTopic, 1, 3);
     StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 5 && judge_.Unsettled().empty(); });
     if (failure_.empty() && !judge_.Unsettled().empty()) Fail("it does not begin: " + judge_.Unsettled());
+    if (second_site_ != nullptr && failure_.empty()) second_site_->Start();
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
@@ -171,7 +184,8 @@ class Cluster {
     groups_->Stop();
     if (tenant_ != nullptr) JudgeAcls();
     LookForViolations();
-    if (failure_.empty() && restores_ == nullptr) RemoveAndRestoreZnodes();
+    if (failure_.empty() && second_site_ != nullptr) second_site_->Finish();
+    if (failure_.empty() && restores_ == nullptr && second_site_ == nullptr) RemoveAndRestoreZnodes();
     LookForViolations();
     return Result();
   }
@@ -205,7 +219,16 @@ class Cluster {
     }
   }
 
+  bool AwaitSecondSite(const std::function<std::string()>& why_not) {
+    std::string why = "nothing happens";
+    StepUntil(kSettlePhase, [&] { return (why = why_not()).empty(); });
+    if (!why.empty()) Fail("second site: " + why);
+    return failure_.empty();
+  }
+
   void LookForViolations() {
+    if (const std::string why = second_site_ == nullptr ? "" : second_site_->LookAfter(); !why.empty())
+      Fail("second site: " + why);
     if (!judge_.violation().empty()) Fail(judge_.violation());
     if (!truth_.violation().empty()) Fail(truth_.violation());
     if (!below_->Violation().empty()) Fail(below_->Violation());
@@ -236,6 +259,7 @@ class Cluster {
   void Calm() {
     calm_ = true;
     faults_.End();
+    if (second_site_ != nullptr) second_site_->Calm();
     admin_->Stop();
     transactions_->Calm();
     groups_->Calm();
@@ -406,6 +430,7 @@ class Cluster {
   GroupChecker group_checker_{absl::StrCat("mixed-", random_.Below(100)), below_.get(), &truth_, &counts_};
   std::unique_ptr<GroupWorkload> groups_;
   std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic
+  std::unique_ptr<SecondSite> second_site_;
   bool calm_ = false;
   std::string failure_;
 };
@@ -413,6 +438,10 @@ class Cluster {
 }  // namespace
 
 RunResult RunBrokers(const RunOptions& options) { return Cluster(options, /*hide_restores=*/false).Run(); }
+
+RunResult RunLinkedClusters(const RunOptions& options) {
+  return Cluster(options, /*hide_restores=*/false, /*linked=*/true).Run();
+}
 
 RunResult RunBrokersWithHiddenRestores(const RunOptions& options) {
   return Cluster(options, /*hide_restores=*/true).Run();

@@ -10,5 +10,7 @@ namespace synod::sim {
 RunResult RunBrokers(const RunOptions& options);
 // The same, but the brokers cannot tell that the ensemble was restored. Such runs show what K10 to K13 prevent.
 RunResult RunBrokersWithHiddenRestores(const RunOptions& options);
+// As RunBrokers, while a second cluster copies the first through a link.
+RunResult RunLinkedClusters(const RunOptions& options);
 
 }  // namespace synod::sim

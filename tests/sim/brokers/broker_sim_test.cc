@@ -102,6 +102,25 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
 }
 
+TEST(BrokerSeeds, C1ToC9ALinkedClusterHasAnExactCopy) {
+  spdlog::set_level(spdlog::level::off);
+  RunCounts total;
+  const uint64_t seeds = Seeds() / 5;
+  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+    const RunResult result = RunApart(RunLinkedClusters, {seed});
+    for (const auto& [name, count] : result.counts) total[name] += count;
+    EXPECT_EQ(result.failure, "") << "replay: scripts/sim.sh --links --seed " << seed;
+  }
+  EXPECT_GT(total["copied batches compared"], 0u);
+  if (seeds < 20) return;
+  for (const std::string must :
+       {"offsets copied", "copies that started over", "failovers", "partitions rewound", "topics copied again",
+        "sources gone", "copied transactions aborted", "responses cut", "cuts between the sites", "restores",
+        "second site: restores", "second site: power cuts"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
+}
+
 TEST(BrokerSeeds, K14RestoresThatBrokersCannotSeeBreakPromises) {
   spdlog::set_level(spdlog::level::off);
   std::string failures;

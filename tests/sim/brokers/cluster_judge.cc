@@ -286,6 +286,7 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
   const std::optional<std::string> bytes = broker(state.leader).Bytes(partition, end);
   if (!bytes.has_value()) return Violated(partition.ToString() + ": its leader cannot read it");
   if (partition.topic == kBalancesTopic) return;  // TransactionChecker reads each of its replicas
+  if (partition.topic == kExpiringTopic) return;
   if (partition.topic == kTableTopic) {
     const Table table = TableOf(*bytes);
     for (const BrokerId id : state.isr) {

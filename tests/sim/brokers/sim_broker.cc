@@ -127,6 +127,8 @@ void SimBroker::Build() {
   parts.store = process.session->store();
   parts.image = &process.image;
   parts.fetches = process.fetches.get();
+  if (connect_to_sources != nullptr) process.sources = connect_to_sources(process.loop.get());
+  parts.sources = process.sources.get();
   parts.seed = random_.Next();
   parts.on_fatal = [this](const absl::Status& why) {
     const bool must_survive = node()->replicas()->registration().czxid != 0 &&

@@ -46,6 +46,9 @@ class SimBroker {
   SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below, int id, broker::BrokerOptions common);
   ~SimBroker();
 
+  // Null, or called at each start.
+  std::function<std::unique_ptr<broker::protocol::SourceNetwork>(Executor* loop)> connect_to_sources;
+
   void Start();
   // Power off, or only the process: what was not synced is kept, lost or torn as `kind` says.
   void Crash(CrashKind kind);
@@ -118,6 +121,7 @@ class SimBroker {
     std::unique_ptr<EnsembleSession> session;
     broker::cluster::ClusterImage image;
     std::unique_ptr<Fetches> fetches;
+    std::unique_ptr<broker::protocol::SourceNetwork> sources;
     std::unique_ptr<broker::node::Node> node;
     std::unique_ptr<broker::coordination::Registrar> registrar;
     std::map<uint64_t, std::unique_ptr<Served>> served;

@@ -9,6 +9,8 @@
 namespace synod::sim {
 
 inline constexpr std::string_view kTableTopic = "table";
+// Only the simulation of links has it. Its retention is a fraction of a second.
+inline constexpr char kExpiringTopic[] = "brief";
 
 // Of every three records, one overwrites one of a few keys, one has a key of its own, and one deletes such a key.
 std::string TableKey(int64_t number);

@@ -24,10 +24,12 @@ std::string TruncationChecker::CheckReplica(const broker::replication::Partition
   if (log.damaged_from() >= 0 && !rotted_)
     return partition.name().ToString() + " counts as corrupt, but no byte has changed (B27)";
   const Seen before = std::exchange(seen_[{partition.topic_id(), partition.name().partition}],
-                                    {partition.high_watermark(), partition.rewrites()});
+                                    {partition.high_watermark(), partition.rewrites(), log.start_offset()});
   if (partition.rewrites() <= before.rewrites || log.end_offset() >= before.high_watermark) return "";
   const bool recopies = log.settings().compact && log.end_offset() == log.start_offset();  // B19
-  if (recopies) return "";
+  const bool was_empty =
+      before.start_offset == before.high_watermark;  // as after following the start of a link's source
+  if (recopies || was_empty) return "";
   const std::string prefix = partition.name().ToString() + "-truncated-";
   for (const auto& [key, time_ms] : partition.directory()->quarantine()->truncated()) {
     if (key.second.topic.starts_with(prefix) && used_.insert(key.first).second) return "";

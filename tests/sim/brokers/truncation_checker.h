@@ -27,6 +27,7 @@ class TruncationChecker {
   struct Seen {
     int64_t high_watermark = 0;
     uint64_t rewrites = 0;
+    int64_t start_offset = 0;
   };
 
   std::string CheckReplica(const broker::replication::Partition& partition);

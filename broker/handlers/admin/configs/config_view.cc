@@ -204,6 +204,8 @@ std::vector<DescribedConfig> DescribeTopicConfig(const cluster::TopicConfig& con
   std::vector<DescribedConfig> out;
   for (const TopicSetting& setting : cluster::TopicSettingTable()) {
     if (setting.effect == SettingEffect::kBrokerOnly) continue;
+    // Tools copy described settings to Apache Kafka, which would refuse this one.
+    if (setting.name == kReadOnlySetting && !own.contains(kReadOnlySetting)) continue;
     out.push_back(Describe(setting, setting.name, config.Layers(setting, own, replicas)));
     // The first version of the API knows only this of sources, and tools take it for "not set by the topic".
     out.back().is_default = out.back().config_source != static_cast<int8_t>(ConfigSource::kTopic);

@@ -11,6 +11,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/cluster/config_text.h"
+#include "broker/cluster/link_image.h"
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
@@ -139,6 +141,18 @@ EntryResult AlterLogger(const std::function<EntryResult(ConfigText*)>& edit, boo
   return {};
 }
 
+EntryResult CheckCopiedSettings(const cluster::ClusterImage& image, const std::string& topic, ConfigText before,
+                                ConfigText after) {
+  const cluster::LinkedTopic* const linked = cluster::FollowingTopic(image, topic);
+  if (linked == nullptr) return {};
+  for (const std::string& key : cluster::CopiedSettings()) {
+    if (before.contains(key) == after.contains(key) && before[key] == after[key]) continue;
+    return {ErrorCode::kPolicyViolation,
+            absl::StrCat("the topic follows link ", linked->link, "; change ", key, " at its source")};
+  }
+  return {};
+}
+
 }  // namespace
 
 void Configs::List(const RequestInfo& info, const protocol::ListConfigResourcesRequest& request,
@@ -256,6 +270,7 @@ void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edi
     ConfigText after = before;
     EntryResult outcome = edit(&after);
     if (outcome.ok()) outcome = Check(*parts_.options, resource, before, after);
+    if (outcome.ok() && resource.is_topic()) outcome = CheckCopiedSettings(*parts_.image, resource.name, before, after);
     if (!outcome.ok() || after == before) return done(std::move(outcome));
     Prepare(resource, before, after,
             [this, resource, validate_only, version = value ? value->version : -1, edit = std::move(edit),

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/config_view.h"
 #include "broker/handlers/admin/topics/topic_change.h"
@@ -276,7 +277,9 @@ void Topics::AddTo(const RequestInfo& info, const CreatePartitionsRequest::Topic
     places.emplace();
     for (const auto& assignment : *wish.assignments) places->push_back(Ids(assignment.broker_ids));
   }
-  const TopicEdit edit = [parts = parts_, places, count = wish.count](cluster::TopicInfo* topic) {
+  const TopicEdit edit = [parts = parts_, places, count = wish.count](cluster::TopicInfo* topic) -> EntryResult {
+    if (const cluster::LinkedTopic* const linked = parts.image->links().Following(topic->id))
+      return {ErrorCode::kPolicyViolation, "the topic follows link " + linked->link + "; add partitions at its source"};
     return GrowTopic(parts, count, places, topic);
   };
   const cluster::TopicInfo* const topic = parts_.image->topic(wish.name);

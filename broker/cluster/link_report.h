@@ -1,0 +1,64 @@
+// What each broker tells operators about its part of the links: lag and faults (docs/internals/formats/link_znodes.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace synod::broker::cluster {
+
+// The reasons of faults. docs/links.md says what to do about each.
+inline constexpr char kLinkUnreachable[] = "unreachable";
+inline constexpr char kLinkDenied[] = "denied";
+inline constexpr char kLinkSourceGone[] = "source gone";
+inline constexpr char kLinkDiverged[] = "diverged";
+inline constexpr char kLinkStale[] = "stale";
+inline constexpr char kLinkOldFormat[] = "old format";
+inline constexpr char kLinkInvalid[] = "invalid";
+inline constexpr char kLinkBlocked[] = "blocked";
+inline constexpr char kLinkConflict[] = "conflict";
+inline constexpr char kLinkStranded[] = "stranded records";
+
+struct LinkFault {
+  std::string reason;  // empty: there is none
+  std::string detail = {};
+  std::string topic = {};  // empty: it concerns the whole link
+  int32_t partition = -1;
+
+  // "orders-3: diverged: ..."
+  std::string ToString() const;
+};
+
+struct LinkLag {
+  int64_t records = 0;
+  int64_t seconds = 0;  // since the copy last had all that the source had
+
+  void Add(const LinkLag& other);
+};
+
+// Of one link. The lists are cut at their limits, and the totals are complete.
+struct LinkReport {
+  static constexpr size_t kFaultsMax = 100;
+  static constexpr size_t kTopicsMax = 500;
+
+  int64_t partitions = 0;
+  int64_t watched = 0;  // promoted partitions whose end the source has told in the last round
+  LinkLag lag;
+  std::map<std::string, LinkLag> lagging;  // by topic
+  std::vector<LinkFault> faults;
+  std::map<std::string, int64_t> fault_counts;  // by reason
+
+  void Add(LinkFault fault);
+  void AddLag(const std::string& topic, const LinkLag& more);
+  int64_t CountFaults() const;
+};
+using LinkReports = std::map<std::string, LinkReport>;  // by link
+
+// The result fits into a znode.
+std::string EncodeLinkReports(const LinkReports& reports);
+// Adds a broker's reports to those links that are in `sum`. What is malformed is left out.
+void AddLinkReports(std::string_view data, LinkReports* sum);
+
+}  // namespace synod::broker::cluster

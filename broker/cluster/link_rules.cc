@@ -1,0 +1,76 @@
+#include "broker/cluster/link_rules.h"
+
+#include <re2/re2.h>
+
+#include <tuple>
+
+namespace synod::broker::cluster {
+
+LinkSelection::LinkSelection(const Link& link)
+    : topics_(std::make_shared<RE2>(link.topics, RE2::Quiet)),
+      groups_(std::make_shared<RE2>(link.groups, RE2::Quiet)) {}
+
+absl::Status LinkSelection::status() const {
+  const RE2& pattern = topics_->ok() ? *groups_ : *topics_;
+  if (pattern.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("'", pattern.pattern(), "' is not a regular expression (",
+                                                 pattern.error(), "); '.*' matches all names"));
+}
+
+bool LinkSelection::HasTopic(const std::string& name) const {
+  return !name.starts_with("__") && RE2::FullMatch(name, *topics_);
+}
+
+bool LinkSelection::HasGroup(const std::string& name) const { return !name.empty() && RE2::FullMatch(name, *groups_); }
+
+const std::vector<std::string>& CopiedSettings() {
+  static const auto* const kNames = new std::vector<std::string>{"cleanup.policy",
+                                                                 "retention.ms",
+                                                                 "retention.bytes",
+                                                                 "delete.retention.ms",
+                                                                 "min.compaction.lag.ms",
+                                                                 "max.compaction.lag.ms",
+                                                                 "min.cleanable.dirty.ratio",
+                                                                 "segment.bytes",
+                                                                 "segment.ms",
+                                                                 "max.message.bytes",
+                                                                 "compression.type",
+                                                                 "message.timestamp.type",
+                                                                 "message.timestamp.before.max.ms",
+                                                                 "message.timestamp.after.max.ms"};
+  return *kNames;
+}
+
+bool IsCopiedAclType(access::ResourceType type) {
+  return type == access::ResourceType::kTopic || type == access::ResourceType::kGroup ||
+         type == access::ResourceType::kTransactionalId;
+}
+
+access::AclEntry FenceAcl() {
+  return {std::string(access::kEveryUser), std::string(access::kWildcard), access::AclOperation::kWrite,
+          access::Permission::kDeny};
+}
+
+bool IsSameBatch(const BatchHeader& a, const BatchHeader& b) {
+  const auto identity = [](const BatchHeader& batch) {
+    return std::tuple(batch.base_offset, batch.last_offset_delta, batch.leader_epoch, batch.producer_id,
+                      batch.producer_epoch, batch.base_sequence);
+  };
+  const auto original = [](const BatchHeader& batch) {
+    return batch.record_count > batch.last_offset_delta && (batch.attributes & BatchHeader::kDeleteHorizon) == 0;
+  };
+  return identity(a) == identity(b) && (a.crc == b.crc || !original(a) || !original(b));
+}
+
+int64_t FirstProducerId(const std::string& cluster_id) {
+  constexpr int64_t kLowest = int64_t{1} << 40;
+  constexpr uint64_t kMillions =
+      1'600'000'000;  // below where a restore (K13) and the runbook for a lost ensemble resume
+  TopicId id;
+  if (!TopicId::Parse(cluster_id, &id)) return 0;
+  uint64_t hash = 0;
+  for (const uint8_t byte : id.bytes) hash = (hash * 257 + byte) % kMillions;
+  return kLowest + static_cast<int64_t>(hash) * 1'000'000;
+}
+
+}  // namespace synod::broker::cluster

@@ -1,0 +1,212 @@
+#include "broker/links/copied_partition.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace synod::broker::links {
+namespace {
+
+constexpr absl::Duration kIdleAfter = absl::Seconds(2);
+// Elections and restarts on either side are no faults.
+constexpr absl::Duration kPassingTrouble = absl::Seconds(10);
+
+LocalLog LocalLogOf(const replication::Partition& partition) {
+  const log::PartitionLog& log = *partition.log();
+  return {log.start_offset(), log.end_offset(),  partition.high_watermark(),
+          log.last_epoch(),   partition.epoch(), log.settings().compact ? log.settings().delete_retention_ms : -1};
+}
+
+}  // namespace
+
+std::shared_ptr<CopiedPartition> CopiedPartition::Open(const LinkContext* context,
+                                                       const replication::Replicas* replicas,
+                                                       const replication::Partition& partition,
+                                                       const cluster::LinkedTopic& topic) {
+  const LocalLog log = LocalLogOf(partition);
+  std::optional<BatchHeader> last;
+  if (log.start < log.end) {
+    if (!partition.directory()->responsive()) return nullptr;
+    std::string batch;
+    const absl::Status read = partition.log()->Read(log.end - 1, log.end, 1, /*at_least_one=*/true, &batch).status();
+    if (absl::IsUnavailable(read)) partition.directory()->volume().reads->Post(partition.log()->LoadMissing(0));
+    if (!read.ok()) return nullptr;
+    if (!batch.empty()) last = BatchHeader::Decode(batch);
+  }
+  cluster::LinkedPartition stored = topic.partition(partition.name().partition);
+  stored.current_ms = std::max(stored.current_ms, topic.since_ms);
+  // What follows an attached log was written after its last batch.
+  if (stored.current_ms == 0 && last.has_value() && last->max_timestamp <= context->clock->WallMillis())
+    stored.current_ms = std::max<int64_t>(last->max_timestamp, 0);
+  return std::make_shared<CopiedPartition>(context, replicas, partition, Cursor(stored, last, log));
+}
+
+CopiedPartition::CopiedPartition(const LinkContext* context, const replication::Replicas* replicas,
+                                 const replication::Partition& partition, const Cursor& cursor)
+    : context_(*context),
+      replicas_(*replicas),
+      name_(partition.name()),
+      topic_id_(partition.topic_id()),
+      epoch_(partition.epoch()),
+      began_at_(context->clock->Monotonic()),
+      cursor_(cursor),
+      fetch_after_(partition.log()->end_offset()) {}
+
+replication::Partition* CopiedPartition::replica() const {
+  replication::Partition* const partition = replicas_.Find(topic_id_, name_.partition);
+  return partition != nullptr && partition->linked() && partition->epoch() == epoch_ ? partition : nullptr;
+}
+
+LocalLog CopiedPartition::local() const { return LocalLogOf(*replica()); }
+
+// ---- the source's metadata ----
+
+void CopiedPartition::Route(const SourceTopic* topic) {
+  const cluster::LinkedTopic* const linked = context_.image->links().Following(topic_id_);
+  if (replica() == nullptr || linked == nullptr || cursor_.state().stale) return;
+  if (topic == nullptr || topic->error == ErrorCode::kUnknownTopicOrPartition)
+    return Fail({cluster::kLinkSourceGone, "the source has no such topic"});
+  if (topic->error != ErrorCode::kNone) return Fail(FaultOf("Metadata", Code(topic->error)));
+  if (linked->IsReplacedBy(topic->id))
+    return Fail({cluster::kLinkSourceGone, "the source's topic was deleted and created again"});
+  if (name_.partition >= std::ssize(topic->partitions))
+    return Fail({cluster::kLinkSourceGone, "the source has no such partition"});
+  const SourceLeader& leader = topic->partitions[name_.partition];
+  if (routed_ && (leader == leader_ || leader.epoch < leader_.epoch)) return;
+  if (leader.broker == kNoBroker) return Fail({cluster::kLinkUnreachable, "the source's partition has no leader"});
+  // Such a leader cannot know the last batch, so its answers would prove nothing.
+  if (const LeaderEpoch last = local().last_epoch; leader.epoch < last) {
+    const bool lasts = cursor_.state().unconfirmed || context_.clock->Monotonic() - worked_at_ > kPassingTrouble;
+    return Fail({lasts ? cluster::kLinkDiverged : cluster::kLinkUnreachable,
+                 absl::StrCat("the log has records of leader epoch ", last.value(), ", but the source is at ",
+                              leader.epoch.value(), "; see `synod link rewind`")});
+  }
+  ++request_;
+  source_id_ = topic->id;
+  leader_ = leader;
+  routed_ = true;
+  idle_ = false;
+  cursor_.Restart(local());
+}
+
+void CopiedPartition::Fail(cluster::LinkFault fault) {
+  ++request_;
+  routed_ = false;
+  fault_ = std::move(fault);
+}
+
+bool CopiedPartition::WantsMetadata(absl::Duration now) const { return !routed_ && now - worked_at_ < kPassingTrouble; }
+
+// ---- requests ----
+
+bool CopiedPartition::Ready() const {
+  const replication::Partition* const partition = replica();
+  return partition != nullptr && partition->high_watermark() >= fetch_after_;
+}
+
+void CopiedPartition::IdleIfQuiet(absl::Duration now) {
+  if (idle_ || now - served_at_ < kIdleAfter || !Ready()) return;
+  idle_ = cursor_.verified() && cursor_.step() == Cursor::Step::kFetch && cursor_.Lag(local(), 0).records == 0;
+}
+
+protocol::FetchRequest::Topics::Partitions CopiedPartition::NextFetch() const {
+  return {.partition = name_.partition,
+          .current_leader_epoch = leader_.epoch.value(),
+          .fetch_offset = cursor_.FetchOffset(local()),
+          .partition_max_bytes = fetch_bytes_};
+}
+
+void CopiedPartition::Take(const protocol::OffsetForLeaderEpochResponse::Topics::Partitions& answer) {
+  if (answer.error_code != 0) return Fail(FaultOf("OffsetForLeaderEpoch", answer.error_code));
+  if (cluster::LinkFault fault = cursor_.OnEpochEnd(local(), answer.end_offset); !fault.reason.empty())
+    Fail(std::move(fault));
+}
+
+void CopiedPartition::Take(const protocol::ListOffsetsResponse::Topics::Partitions& answer) {
+  if (answer.error_code != 0) return Fail(FaultOf("ListOffsets", answer.error_code));
+  const LocalLog before = local();
+  if (cluster::LinkFault fault = cursor_.OnStart(before, answer.offset); !fault.reason.empty())
+    return Fail(std::move(fault));
+  replica()->FollowSourceStart(answer.offset);
+  if (replica() == nullptr) return;
+  cursor_.OnLogChanged(local(), {});
+  if (local().end < answer.offset) return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
+  if (before.end > 0 && before.end < answer.offset) {
+    context_.events->Add({name_.ToString(), "the link's source deleted records before they were copied",
+                          absl::StrCat("offsets ", before.end, " to ", answer.offset - 1), /*warning=*/true});
+  }
+}
+
+void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer,
+                           int64_t asked_ms, size_t response_bytes) {
+  if (answer.error_code == Code(ErrorCode::kOffsetOutOfRange)) {
+    idle_ = false;
+    return cursor_.OnOutOfRange();
+  }
+  if (answer.error_code != 0) return Fail(FaultOf("Fetch", answer.error_code));
+  const LocalLog before = local();
+  std::string_view records = answer.records.value_or("");
+  const size_t fetched = records.size();
+  const bool was_verified = cursor_.verified();
+  cluster::LinkFault fault =
+      cursor_.OnRecords(before, answer.high_watermark, asked_ms, context_.clock->WallMillis(), &records);
+  idle_ &= answer.high_watermark <= before.end;
+  if (!records.empty()) {
+    // A log of many markers is appended in small parts, so it is fetched in those.
+    const size_t next = records.size() < fetched / 2 ? records.size() : fetch_bytes_;
+    fetch_bytes_ = static_cast<int32_t>(std::min<size_t>(2 * next, kFetchBytes));
+    Append(records, buffer, &fault);
+  } else if (fetched > 0) {
+    fetch_bytes_ = kFetchBytes;
+  }
+  if (!fault.reason.empty()) return Fail(std::move(fault));
+  if (!cursor_.verified() || replica() == nullptr) return;
+  if (answer.log_start_offset <= before.end) replica()->FollowSourceStart(answer.log_start_offset);
+  // An answer with nothing but the last batch does not show that the next one can be copied.
+  const bool no_progress = records.empty() && answer.high_watermark > before.end;
+  if (no_progress && !was_verified) return;
+  starved_ = no_progress && fetched == response_bytes;
+  if (starved_) {
+    fault_ = {cluster::kLinkUnreachable, absl::StrCat("the source does not send its records from offset ", before.end)};
+    return;
+  }
+  worked_at_ = context_.clock->Monotonic();
+  fault_.reason.clear();
+}
+
+void CopiedPartition::Append(std::string_view records, ReceiveBuffer* buffer, cluster::LinkFault* fault) {
+  served_at_ = context_.clock->Monotonic();
+  fetch_after_ = local().end;
+  const absl::Status status = replica()->AppendCopied(ShareFrom(buffer, records));
+  if (replica() != nullptr) cursor_.OnLogChanged(local(), records);
+  if (!status.ok())
+    *fault = {absl::IsInvalidArgument(status) ? cluster::kLinkInvalid : cluster::kLinkBlocked,
+              std::string(status.message())};
+}
+
+void CopiedPartition::AddTo(cluster::LinkReport* report) {
+  if (replica() == nullptr) return;
+  const absl::Duration now = context_.clock->Monotonic();
+  cluster::LinkLag lag = cursor_.Lag(local(), context_.clock->WallMillis());
+  // A new leader knows only a much earlier time.
+  lag.seconds = std::min(lag.seconds, absl::ToInt64Seconds(now - began_at_));
+  ++report->partitions;
+  report->AddLag(name_.topic, lag);
+  cluster::LinkFault fault = fault_;
+  if (cursor_.state().stale) {
+    fault = {cluster::kLinkStale,
+             "the source may have removed tombstones that were not copied; raise its "
+             "delete.retention.ms, and delete the topic here to copy it again"};
+  } else if (fault.reason.empty() && !Ready()) {
+    fault = {cluster::kLinkBlocked, "the copied records are not replicated; see `synod health`"};
+  }
+  const bool may_pass = fault.reason == cluster::kLinkUnreachable || fault.reason == cluster::kLinkBlocked;
+  if (may_pass && now - worked_at_ < kPassingTrouble) fault.reason.clear();
+  const bool changed = std::exchange(logged_reason_, fault.reason) != fault.reason;
+  if (fault.reason.empty()) return;
+  fault.topic = name_.topic;
+  fault.partition = name_.partition;
+  if (changed) context_.LogFault(fault);
+  report->Add(std::move(fault));
+}
+
+}  // namespace synod::broker::links

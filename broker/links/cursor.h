@@ -1,0 +1,74 @@
+// Decides what the leader of one linked partition asks the source next, and what the answers mean (C1, C4).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "broker/cluster/link_report.h"
+#include "broker/cluster/link_znodes.h"
+#include "broker/model/record_batch.h"
+
+namespace synod::broker::links {
+
+struct LocalLog {
+  int64_t start = 0, end = 0, high_watermark = 0;
+  LeaderEpoch last_epoch = kNoEpoch;  // of its last batch
+  LeaderEpoch own_epoch;              // of the partition
+  int64_t tombstone_ms = -1;          // delete.retention.ms; -1: it is not compacted
+};
+
+// Pure; one for each leader epoch. It first verifies that the source's log continues the local one, and then copies.
+// Invariant: nothing of an answer is appended, and no start offset is followed, unless verified().
+class Cursor {
+ public:
+  enum class Step : uint8_t {
+    kCheckEpoch,  // OffsetForLeaderEpoch for the log's last epoch
+    kFindStart,   // ListOffsets for the earliest offset
+    kFetch,       // from FetchOffset()
+  };
+  // TransactionTable takes markers for committed if over 1,024 others follow, and two appends can be unreplicated.
+  static constexpr int kMarkersPerAppend = 500;
+
+  // `last` is the batch with which the log ends, if it has one.
+  Cursor(const cluster::LinkedPartition& stored, std::optional<BatchHeader> last, const LocalLog& log);
+
+  // After the source's leader or connection has changed.
+  void Restart(const LocalLog& log);
+  Step step() const { return step_; }
+  bool verified() const { return verified_; }
+  int64_t FetchOffset(const LocalLog& log) const { return verified_ ? log.end : log.end - 1; }
+
+  // These three return a fault, after which Restart is due.
+  cluster::LinkFault OnEpochEnd(const LocalLog& log, int64_t end_offset);
+  // Without a fault, the log is to follow this start.
+  cluster::LinkFault OnStart(const LocalLog& log, int64_t start_offset);
+  // Shortens `records` to the batches that are to be appended.
+  cluster::LinkFault OnRecords(const LocalLog& log, int64_t source_end, int64_t asked_ms, int64_t now_ms,
+                               std::string_view* records);
+  void OnOutOfRange() { step_ = Step::kFindStart; }
+  // The log has taken some or all of `records`, or has started over.
+  void OnLogChanged(const LocalLog& log, std::string_view records);
+
+  // What a later leader must know.
+  const cluster::LinkedPartition& state() const { return state_; }
+  cluster::LinkLag Lag(const LocalLog& log, int64_t now_ms) const;
+
+ private:
+  void AfterEpochCheck(const LocalLog& log);
+  void Confirm();
+  cluster::LinkFault Diverged(std::string detail);
+  cluster::LinkFault CompareLast(const BatchHeader& batch);
+  cluster::LinkFault CheckNext(const LocalLog& log, const BatchHeader& batch, int64_t expected, int64_t now_ms);
+  void NoteSourceEnd(const LocalLog& log, int64_t source_end, int64_t asked_ms);
+
+  cluster::LinkedPartition state_;
+  std::optional<BatchHeader> last_;
+  Step step_ = Step::kFetch;
+  bool verified_ = false;
+  int64_t source_end_ = 0;
+  int64_t goal_end_ = 0, goal_ms_ = 0;  // the source had this end at this time
+};
+
+}  // namespace synod::broker::links

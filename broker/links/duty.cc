@@ -1,0 +1,77 @@
+#include "broker/links/duty.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace synod::broker::links {
+
+const cluster::LinkedTopic* LinkContext::Following(const std::string& topic) const {
+  const cluster::LinkedTopic* const linked = cluster::FollowingTopic(*image, topic);
+  return linked != nullptr && linked->link == name ? linked : nullptr;
+}
+
+void LinkContext::LogFault(const cluster::LinkFault& fault) const {
+  events->Add({"link " + name, "fault", fault.ToString(), /*warning=*/true});
+}
+
+Duty::Duty(const LinkContext* context) : context_(*context) { Schedule(absl::ZeroDuration()); }
+
+void Duty::Schedule(absl::Duration delay) {
+  context_.executor->PostAfter(delay, Then([this] { Run(); }));
+}
+
+void Duty::Close() {
+  if (--open_ > 0) return;
+  for (const cluster::LinkFault& fault : current_.faults) {
+    const auto same = [&](const cluster::LinkFault& old) {
+      return old.reason == fault.reason && old.topic == fault.topic;
+    };
+    if (std::ranges::none_of(last_.faults, same)) context_.LogFault(fault);
+  }
+  was_unreachable_ = last_.fault_counts.contains(cluster::kLinkUnreachable);
+  last_ = std::exchange(current_, {});
+  Schedule(context_.options->link_sync_interval / (std::exchange(hurries_, false) ? 10 : 1));
+}
+
+void Duty::AddFault(cluster::LinkFault fault, const std::string& topic, int32_t partition) {
+  fault.topic = topic;
+  fault.partition = partition;
+  current_.Add(std::move(fault));
+}
+
+bool Duty::Failed(const absl::Status& status) {
+  if (!status.ok()) AddFault(FaultOf(status));
+  return !status.ok();
+}
+
+// One failed round is normal when a broker of the source restarts.
+void Duty::AddTo(cluster::LinkReport* report) const {
+  for (const cluster::LinkFault& fault : last_.faults) {
+    if (was_unreachable_ || fault.reason != cluster::kLinkUnreachable) report->Add(fault);
+  }
+}
+
+std::map<BrokerId, protocol::ListOffsetsRequest> RequestsForEnds(
+    const std::map<TopicPartition, SourceLeader>& leaders) {
+  std::map<BrokerId, protocol::ListOffsetsRequest> requests;
+  for (const auto& [name, leader] : leaders) {
+    if (leader.broker == kNoBroker) continue;
+    auto& topics = requests[leader.broker].topics;
+    if (topics.empty() || topics.back().name != name.topic) topics.push_back({name.topic});
+    topics.back().partitions.push_back({name.partition, leader.epoch.value(), /*timestamp=*/-1});
+  }
+  return requests;
+}
+
+std::map<TopicPartition, int64_t> OffsetsIn(const protocol::ListOffsetsResponse& response) {
+  std::map<TopicPartition, int64_t> offsets;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code == 0 && partition.offset >= 0 && topic.name.size() <= UINT8_MAX)
+        offsets[{topic.name, partition.partition_index}] = partition.offset;
+    }
+  }
+  return offsets;
+}
+
+}  // namespace synod::broker::links

@@ -1,0 +1,114 @@
+#include "broker/links/record_copier.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "broker/cluster/maps.h"
+
+namespace synod::broker::links {
+namespace {
+
+constexpr absl::Duration kCopierTick = absl::Milliseconds(250);
+constexpr uint64_t kTicksPerScan = 8;
+constexpr size_t kStatesPerWrite = 20;  // the leaders of a topic's other partitions write the same znode
+constexpr int64_t kStoredTimeStepMsMin = 1000;
+
+}  // namespace
+
+RecordCopier::RecordCopier(const LinkContext* context, const replication::Replicas* replicas)
+    : context_(*context), replicas_(*replicas) {
+  Tick();
+}
+
+void RecordCopier::Tick() {
+  const absl::Duration now = context_.clock->Monotonic();
+  const bool scans = ++ticks_ % kTicksPerScan == 0;
+  if (std::exchange(changed_, false) || scans) FindPartitions();
+  const bool troubled =
+      std::ranges::any_of(partitions_, [now](const auto& entry) { return entry.second->WantsMetadata(now); });
+  if (!storing_ && (troubled || scans)) StoreStates();
+  if (!reading_ && !partitions_.empty() && (troubled || now >= metadata_due_)) ReadMetadata();
+  context_.executor->PostAfter(kCopierTick, scope_.Bind([this] { Tick(); }));
+}
+
+void RecordCopier::FindPartitions() {
+  if (std::erase_if(partitions_, [](const auto& entry) { return entry.second->replica() == nullptr; }) > 0)
+    AssignFetchers();
+  replicas_.ForEach([this](const replication::Partition* partition) {
+    if (!partition->linked() || partitions_.contains(partition->name())) return;
+    const cluster::LinkedTopic* const topic = context_.image->links().Following(partition->topic_id());
+    if (topic == nullptr || topic->link != context_.name || partition->epoch() < topic->epoch_floor) return;
+    if (auto copied = CopiedPartition::Open(&context_, &replicas_, *partition, *topic)) {
+      partitions_[partition->name()] = std::move(copied);
+    } else {
+      changed_ = true;
+    }
+  });
+}
+
+void RecordCopier::ReadMetadata() {
+  std::vector<std::string> names;
+  for (const auto& [name, partition] : partitions_) {
+    if (names.empty() || names.back() != name.topic) names.push_back(name.topic);
+  }
+  reading_ = true;
+  context_.source->ReadTopics(names, scope_.Bind([this, names](const absl::StatusOr<SourceTopics>& topics) {
+    reading_ = false;
+    metadata_due_ = context_.clock->Monotonic() + context_.options->link_sync_interval;
+    for (const auto& [name, partition] : partitions_) {
+      if (topics.ok()) {
+        if (std::ranges::binary_search(names, name.topic)) partition->Route(cluster::Find(*topics, name.topic));
+      } else if (partition->source_broker() == kNoBroker || absl::IsNotFound(topics.status())) {
+        partition->Fail(FaultOf(topics.status()));
+      }
+    }
+    AssignFetchers();
+  }));
+}
+
+void RecordCopier::AssignFetchers() {
+  std::map<BrokerId, SourceFetcher::Partitions> led;
+  for (const auto& [name, partition] : partitions_) led[partition->source_broker()].push_back(partition);
+  led.erase(kNoBroker);
+  std::erase_if(fetchers_, [&led](const auto& entry) { return !led.contains(entry.first); });
+  for (auto& [broker, partitions] : led)
+    fetchers_.try_emplace(broker, &context_, broker, &throttle_).first->second.Set(std::move(partitions));
+}
+
+void RecordCopier::StoreStates() {
+  std::map<TopicId, cluster::LinkedTopic> changed;
+  for (const auto& [name, partition] : partitions_) {
+    const replication::Partition* const replica = partition->replica();
+    const cluster::LinkedTopic* const topic = context_.image->links().Following(partition->topic_id());
+    // Below the floor it would undo what `synod link rewind` has written.
+    if (replica == nullptr || topic == nullptr || replica->epoch() < topic->epoch_floor) continue;
+    const cluster::LinkedPartition stored = topic->partition(name.partition), &own = partition->cursor().state();
+    const TopicSettings& settings = replica->log()->settings();
+    cluster::LinkedPartition wanted = stored;
+    wanted.unconfirmed = own.unconfirmed;
+    wanted.stale |= own.stale;
+    const int64_t step_ms = std::max(settings.delete_retention_ms / 32, kStoredTimeStepMsMin);
+    if (settings.compact && own.current_ms - std::max(stored.current_ms, topic->since_ms) > step_ms)
+      wanted.current_ms = own.current_ms;
+    if (wanted != stored)
+      changed.try_emplace(partition->topic_id(), *topic).first->second.partitions[name.partition] = wanted;
+  }
+  std::vector<cluster::Write> writes;
+  size_t bytes = 0;
+  for (const auto& [id, topic] : changed) {
+    if (writes.size() == kStatesPerWrite || bytes > cluster::Store::kMaxBytes / 8) break;
+    writes.push_back(
+        cluster::Write::Set(cluster::LinkedTopicPath(id), cluster::EncodeLinkedTopic(topic), topic.version));
+    bytes += writes.back().data.size();
+  }
+  if (writes.empty()) return;
+  storing_ = true;
+  context_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome&) { storing_ = false; }));
+}
+
+void RecordCopier::AddTo(cluster::LinkReport* report) {
+  for (const auto& [name, partition] : partitions_) partition->AddTo(report);
+}
+
+}  // namespace synod::broker::links

@@ -1,0 +1,40 @@
+// Copies the records of the partitions of one link that this broker leads.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "broker/links/source_fetcher.h"
+
+namespace synod::broker::links {
+
+// Loop thread only. It keeps a CopiedPartition for each of them, gives it to the fetcher of its leader at the source,
+// and stores what the next local leader must know.
+class RecordCopier {
+ public:
+  // Both outlive it.
+  RecordCopier(const LinkContext* context, const replication::Replicas* replicas);
+  void OnLeadersChanged() { changed_ = true; }
+  void AddTo(cluster::LinkReport* report);
+
+ private:
+  void Tick();
+  void FindPartitions();
+  void ReadMetadata();
+  void AssignFetchers();
+  void StoreStates();
+
+  const LinkContext& context_;
+  const replication::Replicas& replicas_;
+  std::map<TopicPartition, std::shared_ptr<CopiedPartition>> partitions_;
+  TokenBuckets throttle_{absl::Seconds(1)};
+  std::map<BrokerId, SourceFetcher> fetchers_;
+  bool changed_ = true;
+  bool reading_ = false, storing_ = false;
+  absl::Duration metadata_due_ = -absl::InfiniteDuration();
+  uint64_t ticks_ = 0;
+  TaskScope scope_;
+};
+
+}  // namespace synod::broker::links

@@ -1,0 +1,24 @@
+// The controller's duty after a promotion: reports what is written at the source and no longer copied (C7).
+#pragma once
+
+#include <map>
+
+#include "broker/links/duty.h"
+
+namespace synod::broker::links {
+
+// A source that does not answer is no fault, because it may have been lost or retired.
+class StrandedCheck final : public Duty {
+ public:
+  using Duty::Duty;
+  void AddTo(cluster::LinkReport* report) const override;
+
+ private:
+  void Run() override;
+  void ReadEnds(const SourceTopics& topics);
+
+  std::map<TopicPartition, int64_t> source_ends_;  // the last that were seen
+  int64_t answers_ = 0, last_answers_ = 0;         // in this round and the one before
+};
+
+}  // namespace synod::broker::links

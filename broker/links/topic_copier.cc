@@ -1,0 +1,197 @@
+#include "broker/links/topic_copier.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/cluster/link_rules.h"
+#include "broker/cluster/maps.h"
+#include "broker/cluster/stored_config.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/handlers/admin/topics/topic_change.h"
+
+namespace synod::broker::links {
+namespace {
+
+constexpr int8_t kTopicResourceType = 2;
+constexpr size_t kTopicsPerDescribe = 200;
+constexpr size_t kCreationsPerRound = 200;
+constexpr size_t kNewTopicsExaminedMax = 1000;  // in one round
+constexpr size_t kSettingBytesMax = 100;
+
+LeaderEpoch HighestEpoch(const SourceTopic& topic) {
+  return std::ranges::max(topic.partitions, {}, &SourceLeader::epoch).epoch;
+}
+
+cluster::ConfigText WithCopiedSettings(const cluster::ConfigText& stored, const cluster::ConfigText& copied) {
+  cluster::ConfigText settings = cluster::FromStoredConfig(stored);
+  for (const auto& [key, value] : copied) settings[key] = value;
+  return cluster::ToStoredConfig(settings);
+}
+
+}  // namespace
+
+void TopicCopier::Run() {
+  selected_.clear();
+  const auto follows = [this](const auto& entry) {
+    return entry.second.link == context_.name && !entry.second.promoted;
+  };
+  if (context_.link().ended && std::ranges::none_of(context_.image->links().topics(), follows)) return;
+  context_.source->ReadTopics(std::nullopt, Then([this](const absl::StatusOr<SourceTopics>& topics) {
+                                if (Failed(topics.status())) return;
+                                Select(*topics);
+                                if (!selected_.empty()) ReadSettings("");
+                              }));
+}
+
+void TopicCopier::Select(const SourceTopics& topics) {
+  const cluster::LinkSelection selection(context_.link());
+  std::set<std::string> promoted;
+  for (const auto& [id, topic] : context_.image->links().topics()) {
+    if (topic.link == context_.name && topic.promoted) promoted.insert(topic.name);
+  }
+  size_t added = 0;
+  for (const auto& [name, topic] : topics) {
+    if (topic.error != ErrorCode::kNone) continue;
+    if (const cluster::LinkedTopic* const linked = context_.Following(name)) {
+      if (linked->IsReplacedBy(topic.id)) continue;  // its leaders report that
+      RaiseFloor(name, *linked, topic);
+      // The settings of another log must not delete records that only this one has.
+      const auto doubtful = [](const auto& entry) { return entry.second.unconfirmed; };
+      if (std::ranges::none_of(linked->partitions, doubtful)) selected_[name] = {topic};
+    } else if (context_.link().ended || promoted.contains(name) || !selection.HasTopic(name)) {
+      continue;
+    } else if (context_.image->topic(name) != nullptr || context_.image->quarantined(name)) {
+      AddFault({cluster::kLinkConflict,
+                "a topic of this name exists here or in quarantine; delete or purge it to have it copied"},
+               name);
+    } else if (++added <= kNewTopicsExaminedMax) {
+      selected_[name] = {topic};
+    }
+  }
+}
+
+void TopicCopier::ReadSettings(const std::string& from) {
+  protocol::DescribeConfigsRequest request;
+  auto next = selected_.lower_bound(from);
+  for (; next != selected_.end() && request.resources.size() < kTopicsPerDescribe; ++next)
+    request.resources.push_back({kTopicResourceType, next->first, cluster::CopiedSettings()});
+  auto done = [this, rest = next == selected_.end() ? "" : next->first](const auto& response, ReceiveBuffer*) {
+    if (Failed(response.status())) return;
+    for (const auto& result : response->results) TakeSettings(result);
+    if (!rest.empty()) return ReadSettings(rest);
+    // The settings may be those of a topic that was created again meanwhile.
+    context_.source->ReadTopics(std::nullopt, Then([this](const absl::StatusOr<SourceTopics>& topics) {
+                                  if (!Failed(topics.status())) Apply(*topics);
+                                }));
+  };
+  // Always the same broker, because their defaults may differ.
+  context_.source->Call(context_.source->brokers().begin()->first, std::move(request), {2, 4}, Then(std::move(done)));
+}
+
+void TopicCopier::TakeSettings(const protocol::DescribeConfigsResponse::Results& result) {
+  const auto selected = selected_.find(result.resource_name);
+  if (selected == selected_.end()) return;
+  if (result.error_code != 0) return AddFault(FaultOf("DescribeConfigs", result.error_code), selected->first);
+  cluster::ConfigText settings;
+  for (const auto& config : result.configs) {
+    if (config.value.has_value() && std::ranges::count(cluster::CopiedSettings(), config.name) > 0)
+      settings[config.name] = config.value->substr(0, kSettingBytesMax);
+  }
+  std::optional<std::string> problem = cluster::ProblemOfTopicConfig(settings);
+  for (const std::string key : {"cleanup.policy", "retention.ms", "retention.bytes"}) {
+    if (!settings.contains(key)) problem = key + " is missing";
+  }
+  if (problem.has_value())
+    return AddFault({cluster::kLinkInvalid, "the source's settings: " + *problem}, selected->first);
+  selected->second.settings = std::move(settings);
+}
+
+void TopicCopier::Apply(const SourceTopics& topics) {
+  handlers::PartitionBudget budget(context_);
+  size_t created = 0;
+  for (const auto& [name, selected] : std::exchange(selected_, {})) {
+    const SourceTopic* const now = cluster::Find(topics, name);
+    if (now == nullptr || now->id != selected.topic.id || selected.settings.empty()) continue;
+    if (const cluster::LinkedTopic* const linked = context_.Following(name)) {
+      if (linked->IsReplacedBy(now->id)) continue;
+      AddPartitions(name, selected.topic.partitions.size());
+      ChangeSettings(name, selected.settings);
+    } else if (context_.image->topic(name) == nullptr && !context_.link().ended) {
+      if (created < kCreationsPerRound && Create(name, selected, &budget)) ++created;
+    }
+  }
+  if (created == kCreationsPerRound) Hurry();
+}
+
+bool TopicCopier::Create(const std::string& name, const Selected& selected, handlers::PartitionBudget* budget) {
+  const SourceTopic& source = selected.topic;
+  int32_t replicas = context_.link().replication_factor;
+  if (replicas <= 0) replicas = static_cast<int32_t>(std::min(source.replicas, context_.image->known_brokers().size()));
+  const handlers::TopicPlan plan = handlers::PlanTopic(
+      context_, {name, static_cast<int32_t>(source.partitions.size()), replicas, {}, selected.settings}, budget);
+  if (!plan.outcome.ok()) {
+    AddFault({cluster::kLinkBlocked, plan.outcome.message}, name);
+    return false;
+  }
+  const cluster::LinkedTopic linked{.link = context_.name,
+                                    .name = name,
+                                    .source_id = source.id,
+                                    .epoch_floor = HighestEpoch(source) + cluster::kLinkEpochGap,
+                                    .since_ms = context_.clock->WallMillis()};
+  std::vector<cluster::Write> writes = handlers::CreationOf(plan);
+  writes.insert(writes.begin(),
+                cluster::Write::Create(cluster::LinkedTopicPath(plan.topic.id), EncodeLinkedTopic(linked)));
+  writes.front().make_parents = true;
+  Commit(name, std::move(writes));
+  return true;
+}
+
+void TopicCopier::RaiseFloor(const std::string& name, cluster::LinkedTopic linked, const SourceTopic& source) {
+  const bool near = HighestEpoch(source) + cluster::kLinkEpochGap / 2 > linked.epoch_floor;
+  const bool learns_id = linked.source_id.empty() && !source.id.empty();  // the source was upgraded
+  if (!near && !learns_id) return;
+  if (near) linked.epoch_floor = HighestEpoch(source) + cluster::kLinkEpochGap;
+  if (learns_id) linked.source_id = source.id;
+  const std::string path = cluster::LinkedTopicPath(context_.image->topic(name)->id);
+  Commit(name, {cluster::Write::Set(path, EncodeLinkedTopic(linked), linked.version)});
+}
+
+void TopicCopier::AddPartitions(const std::string& name, size_t count) {
+  if (context_.image->topic(name)->partitions.size() >= count) return;
+  const auto grow = [parts = handlers::AdminParts(context_),
+                     count](cluster::TopicInfo* topic) -> handlers::EntryResult {
+    if (parts.image->links().Following(topic->id) == nullptr) return {ErrorCode::kPolicyViolation, "it was promoted"};
+    return handlers::GrowTopic(parts, static_cast<int32_t>(count), std::nullopt, topic);
+  };
+  handlers::ChangeTopic(context_, name, grow, Then([this, name](const handlers::EntryResult& result) {
+                          if (!result.ok())
+                            AddFault({cluster::kLinkBlocked, "cannot add partitions: " + result.message}, name);
+                        }));
+}
+
+void TopicCopier::ChangeSettings(const std::string& name, const cluster::ConfigText& settings) {
+  const cluster::ConfigText& own = context_.image->topic_config(name);
+  if (WithCopiedSettings(own, settings) == own) return;
+  const std::string path = cluster::TopicConfigPath(name);
+  const TopicId id = context_.image->topic(name)->id;
+  context_.store->Read({path}, Then([this, name, id, path, settings](const cluster::Store::Values& values) {
+                         if (!values.has_value() || !values->front().has_value() || context_.Following(name) == nullptr)
+                           return;
+                         const cluster::Value& stored = *values->front();
+                         const std::string data =
+                             cluster::EncodeConfig(WithCopiedSettings(cluster::SalvageConfig(stored.data), settings));
+                         Commit(name, {cluster::Write::Set(path, data, stored.version),
+                                       cluster::Write::Check(cluster::LinkedTopicPath(id), -1)});
+                       }));
+}
+
+// After a conflict, the next round looks again.
+void TopicCopier::Commit(const std::string& name, std::vector<cluster::Write> writes) {
+  writes.push_back(context_.Unchanged());
+  context_.store->Commit(std::move(writes), Then([this, name](const cluster::WriteOutcome& outcome) {
+                           if (outcome.result == cluster::WriteResult::kNotDone)
+                             AddFault({cluster::kLinkBlocked, handlers::NotWritten(outcome).message}, name);
+                         }));
+}
+
+}  // namespace synod::broker::links

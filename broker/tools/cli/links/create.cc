@@ -1,0 +1,89 @@
+// link create: checks both clusters, and writes the link with the topics that it attaches.
+#include <algorithm>
+#include <utility>
+
+#include "broker/cluster/features.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/links/link_command.h"
+#include "broker/tools/cli/links/preflight.h"
+#include "broker/tools/cli/links/queries.h"
+
+namespace synod::cli {
+namespace {
+
+namespace cluster = broker::cluster;
+
+StoredLink::Topic AttachedTopic(const LinkCommand& command, const std::string& name) {
+  const kafka::Topic &here = command.local->metadata().topics.at(name),
+                     &there = command.source->metadata().topics.at(name);
+  StoredLink::Topic topic{{.link = command.options.name, .name = name, .source_id = IdOfTopic(there)}, IdOfTopic(here)};
+  for (const auto& [index, partition] : here.partitions) topic.partitions[index].unconfirmed = true;
+  for (const kafka::Topic* side : {&here, &there}) {
+    for (const auto& [index, partition] : side->partitions) {
+      const broker::LeaderEpoch epoch = std::min(broker::LeaderEpoch(partition.leader_epoch), cluster::kSourceEpochMax);
+      topic.epoch_floor = std::max(topic.epoch_floor, epoch + cluster::kLinkEpochGap);
+    }
+  }
+  return topic;
+}
+
+// What --force does not override.
+absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
+  SYNOD_ASSIGN_OR_RETURN(const auto features, command.store.Get(cluster::kFeaturesPath));
+  const auto enabled = cluster::DecodeFeatures(features.has_value() ? features->data.value_or("") : "");
+  if (!enabled.ok() || !enabled->contains(cluster::kTopicLinksFeature))
+    return absl::FailedPreconditionError("links need the feature topic.links; upgrade all brokers to 0.4 or later");
+  if (wanted.link.source_cluster == command.local->metadata().cluster_id)
+    return absl::FailedPreconditionError(command.options.source_config +
+                                         " leads to this cluster; name the source in its bootstrap.servers");
+  SYNOD_ASSIGN_OR_RETURN(const auto links, command.store.ReadAll());
+  if (links.contains(wanted.name)) return absl::AlreadyExistsError("link " + wanted.name + " already exists");
+  for (const auto& [name, other] : links) {
+    if (wanted.link.acls && other.link.acls && !other.link.ended)
+      return absl::FailedPreconditionError("link " + name + " already copies ACLs, and only one can; leave out --acls");
+    for (const auto& [topic, attached] : wanted.topics) {
+      if (other.topics.contains(topic))
+        return absl::FailedPreconditionError(
+            absl::StrCat("topic ", topic, " belongs to link ", name, "; delete that link first"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CreateLink(LinkCommand& command) {
+  const LinkOptions& o = command.options;
+  StoredLink link{o.name, o.link};
+  link.link.source_cluster = command.source->metadata().cluster_id;
+  const cluster::LinkSelection selection(link.link);
+  std::vector<std::string> topics, existing;
+  for (const auto& [name, topic] : command.source->metadata().topics) {
+    if (!selection.HasTopic(name)) continue;
+    topics.push_back(name);
+    if (!command.local->metadata().topics.contains(name)) continue;
+    existing.push_back(name);
+    if (o.attach) link.topics[name] = AttachedTopic(command, name);
+  }
+  SYNOD_RETURN_IF_ERROR(CheckLinkFits(command, link));
+  SYNOD_ASSIGN_OR_RETURN(LinkFindings found, CheckNewLink(command, topics));
+  if (!existing.empty() && o.attach)
+    found.notes.push_back("these topics become read-only here: " + SomeNames(existing));
+  if (!existing.empty() && !o.attach)
+    found.errors.push_back("these topics exist here; delete them, or use --attach if they were the source's origin: " +
+                           SomeNames(existing));
+  for (const std::string& note : found.notes) command.Say("note", note);
+  for (const std::string& warning : found.warnings) command.Say("warning", warning);
+  for (const std::string& error : found.errors) command.Say("error", error);
+  if (!found.errors.empty() && (o.check || !o.force))
+    return absl::FailedPreconditionError(
+        "nothing was changed; correct the errors above, or create the link with --force");
+  if (o.check) return command.Say("done", "The link can be created. Nothing was changed."), absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(command.store.Create(link));
+  command.Say("done",
+              absl::StrCat("Created link ", o.name, ". Every broker needs ", o.name,
+                           ".properties in its synod.link.config.dir; see `synod link describe ", o.name, "`."));
+  return absl::OkStatus();
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,123 @@
+#include "broker/tools/cli/links/fence.h"
+
+#include <algorithm>
+
+#include "broker/cluster/link_rules.h"
+#include "broker/model/topic_settings.h"
+#include "broker/tools/cli/kafka_acls.h"
+#include "broker/tools/cli/links/link_command.h"
+#include "broker/tools/client/call.h"
+#include "broker/tools/client/configs.h"
+
+namespace synod::cli {
+namespace {
+
+constexpr auto kFencedResource = static_cast<int8_t>(kafka::ConfigResource::kTopic);
+constexpr char kFenceByHand[] = "; stop the producers yourself, and add --fenced";
+
+// The first error code.
+absl::StatusOr<int16_t> SetReadOnly(BrokerConnections& brokers, const std::vector<std::string>& topics, bool read_only,
+                                    bool validate_only) {
+  constexpr int8_t kSet = 0, kDelete = 1;
+  broker::protocol::IncrementalAlterConfigsRequest request{.validate_only = validate_only};
+  for (const std::string& topic : topics)
+    request.resources.push_back(
+        {kFencedResource, topic, {{broker::kReadOnlySetting, read_only ? kSet : kDelete, "true"}}});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.AskAny([&](auto& to) {
+    return kafka::CallNewest(to, request, {0, 1});
+  }));
+  for (const auto& result : response.responses) {
+    if (result.error_code != 0) return result.error_code;
+  }
+  return int16_t{0};
+}
+
+}  // namespace
+
+absl::StatusOr<SourceFence> SourceFence::Choose(BrokerConnections* source, std::vector<std::string> topics) {
+  SYNOD_ASSIGN_OR_RETURN(const int16_t error, SetReadOnly(*source, {topics.front()}, true, /*validate_only=*/true));
+  if (error != 0) {
+    const absl::Status listed = ListKafkaAcls(*source, {.type = broker::access::ResourceType::kCluster}).status();
+    if (!listed.ok())
+      return absl::FailedPreconditionError(
+          absl::StrCat("cannot fence the source with an ACL (", listed.message(), ")", kFenceByHand));
+  }
+  return SourceFence(source, std::move(topics), error == 0);
+}
+
+// With allow.everyone.if.no.acl.found, a topic's first ACL denies all that it does not allow.
+absl::Status SourceFence::CheckReaders() const {
+  using broker::access::ResourceType;
+  if (by_setting_) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<KafkaAcl> acls, ListKafkaAcls(*source_, {.type = ResourceType::kTopic}));
+  std::vector<std::string> open = topics_;
+  std::erase_if(open, [&acls](const std::string& topic) {
+    const KafkaAcl filter{ResourceType::kTopic, broker::access::PatternType::kMatch, topic};
+    return std::ranges::any_of(acls, [&](const KafkaAcl& acl) {
+      return filter.Matches(broker::access::ResourcePattern{acl.type, acl.pattern, *acl.name});
+    });
+  });
+  if (open.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("the source has no ACL for ", SomeNames(open),
+                                                    ", so a first one could lock out all readers", kFenceByHand));
+}
+
+absl::StatusOr<std::set<std::string>> SourceFence::FencedOn(kafka::KafkaConnection& connection) const {
+  std::set<std::string> fenced;
+  if (by_setting_) {
+    broker::protocol::DescribeConfigsRequest request;
+    for (const std::string& topic : topics_)
+      request.resources.push_back({kFencedResource, topic, std::vector<std::string>{broker::kReadOnlySetting}});
+    SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::CallNewest(connection, request, {1, 4}));
+    for (const auto& result : response.results) {
+      if (!result.configs.empty() && result.configs[0].value == "true") fenced.insert(result.resource_name);
+    }
+    return fenced;
+  }
+  const broker::access::AclEntry deny = broker::cluster::FenceAcl();
+  const broker::protocol::DescribeAclsRequest request{.resource_type_filter = kFencedResource,
+                                                      .principal_filter = deny.principal,
+                                                      .host_filter = deny.host,
+                                                      .operation = static_cast<int8_t>(deny.operation),
+                                                      .permission_type = static_cast<int8_t>(deny.permission)};
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 1));
+  for (const auto& resource : response.resources) fenced.insert(resource.resource_name);
+  return fenced;
+}
+
+absl::StatusOr<std::vector<std::string>> SourceFence::Unfenced() const {
+  std::set<std::string> unfenced;
+  for (const auto& [id, address] : source_->metadata().brokers) {
+    SYNOD_ASSIGN_OR_RETURN(const auto fenced, source_->Ask(id, [this](auto& to) { return FencedOn(to); }));
+    for (const std::string& topic : topics_) {
+      if (!fenced.contains(topic)) unfenced.insert(topic);
+    }
+  }
+  return std::vector(unfenced.begin(), unfenced.end());
+}
+
+absl::Status SourceFence::Set(bool fenced) const {
+  if (by_setting_) {
+    SYNOD_ASSIGN_OR_RETURN(const int16_t error, SetReadOnly(*source_, topics_, fenced, /*validate_only=*/false));
+    return error == 0 ? absl::OkStatus() : kafka::Refusal("cannot change synod.read.only at the source", error);
+  }
+  if (!fenced) {
+    const SourceFence other(source_, topics_, /*by_setting=*/true);
+    SYNOD_ASSIGN_OR_RETURN(const auto left, source_->AskAny([&other](auto& to) { return other.FencedOn(to); }));
+    if (!left.empty())
+      return absl::PermissionDeniedError("cannot remove synod.read.only from topic " + *left.begin() +
+                                         "; this needs AlterConfigs, and topics that the source still has");
+  }
+  const broker::access::AclEntry deny = broker::cluster::FenceAcl();
+  std::vector<KafkaAcl> acls;
+  acls.reserve(topics_.size());
+  for (const std::string& topic : topics_) {
+    acls.push_back({broker::access::ResourceType::kTopic, broker::access::PatternType::kLiteral, topic, deny.principal,
+                    deny.host, deny.operation, deny.permission});
+  }
+  absl::Status status;
+  (fenced ? CreateKafkaAcls : DeleteKafkaAcls)(*source_, acls, &status);
+  return status;
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,313 @@
+// The verbs of `synod link`: their arguments, their connections, and those that only show or change znodes.
+#include "broker/tools/cli/links/link_command.h"
+
+#include <algorithm>
+#include <ostream>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "broker/cluster/link_rules.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/links/fence.h"
+#include "coordinator/base/printable.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/operation_text.h"
+#include "coordinator/cli/progress.h"
+
+namespace synod::cli {
+namespace {
+
+namespace cluster = broker::cluster;
+
+enum LinkNeeds : uint8_t { kLinkReads = 0, kLinkWrites = 1, kLinkBrokers = 2, kLinkSource = 4, kLinkAll = 7 };
+
+JsonValue LinkJson(const StoredLink& link) {
+  const size_t following = link.Following().size();
+  return {{"link", link.name},
+          {"source_cluster", link.link.source_cluster},
+          {"topic_pattern", link.link.topics},
+          {"group_pattern", link.link.groups},
+          {"acls", link.link.acls},
+          {"throttle", link.link.throttle},
+          {"ended", link.link.ended},
+          {"following", following},
+          {"promoted", link.topics.size() - following},
+          {"partitions", link.report.partitions},
+          {"watched_partitions", link.report.watched},
+          {"lag_records", link.report.lag.records},
+          {"lag_seconds", link.report.lag.seconds},
+          {"fault_count", link.report.CountFaults()}};
+}
+
+absl::Status ListLinks(LinkCommand& command) {
+  SYNOD_ASSIGN_OR_RETURN(const auto links, command.store.ReadAll());
+  std::vector<std::vector<std::string>> rows = {
+      {"LINK", "SOURCE", "FOLLOWING", "PROMOTED", "LAG", "SECONDS", "FAULTS"}};
+  for (const auto& [name, link] : links) {
+    const JsonValue json = LinkJson(link);
+    if (command.env.settings.json) command.env.io.out << JsonText(json) << std::endl;
+    rows.push_back({name, link.link.source_cluster});
+    for (const char* key : {"following", "promoted", "lag_records", "lag_seconds", "fault_count"})
+      rows.back().push_back(JsonText(json[key]));
+  }
+  if (links.empty()) command.env.Notice("there are no links; --servers must include the brokers' chroot");
+  if (!links.empty() && !command.env.settings.json) command.env.io.out << AlignedTable(rows) << std::flush;
+  return absl::OkStatus();
+}
+
+absl::Status DescribeLink(LinkCommand& command) {
+  SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
+  JsonValue json = LinkJson(link);
+  json["topics"] = JsonValue::array();
+  json["faults"] = JsonValue::array();
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "STATE", "LAG", "SECONDS"}};
+  const bool complete = link.report.lagging.size() < cluster::LinkReport::kTopicsMax;
+  for (const auto& [name, topic] : link.topics) {
+    const bool known = !topic.promoted && (complete || link.report.lagging.contains(name));
+    const cluster::LinkLag lag = known ? link.report.lagging[name] : cluster::LinkLag{-1, -1};
+    const char* const state = topic.promoted ? "promoted" : "following";
+    json["topics"].push_back({{"topic", name},
+                              {"state", state},
+                              {"source_fenced", topic.fenced},
+                              {"lag_records", NullIfNegative(lag.records)},
+                              {"lag_seconds", NullIfNegative(lag.seconds)}});
+    rows.push_back({name, absl::StrCat(state, topic.fenced ? ", source fenced" : ""),
+                    known ? absl::StrCat(lag.records) : "-", known ? absl::StrCat(lag.seconds) : "-"});
+  }
+  std::string faults;
+  for (const cluster::LinkFault& fault : link.report.faults) {
+    json["faults"].push_back({{"reason", fault.reason},
+                              {"topic", fault.topic},
+                              {"partition", NullIfNegative(fault.partition)},
+                              {"detail", fault.detail}});
+    const std::string line = "  " + fault.ToString() + "\n";
+    if (faults.find(line) == std::string::npos) faults += line;
+  }
+  std::ostream& out = command.env.io.out;
+  if (command.env.settings.json) return out << JsonText(json) << std::endl, absl::OkStatus();
+  const cluster::Link& settings = link.link;
+  out << "Source cluster: " << Printable(settings.source_cluster) << "\nTopics:         " << Printable(settings.topics)
+      << (settings.ended ? " (no new ones, because the link was promoted)" : "")
+      << "\nGroups:         " << Printable(settings.groups)
+      << "\nACLs:           " << (settings.acls && !settings.ended ? "copied" : "not copied")
+      << "\nThrottle:       " << (settings.throttle > 0 ? HumanBytes(settings.throttle) + "/s for each broker" : "none")
+      << "\nLag:            " << Grouped(link.report.lag.records) << " records and " << link.report.lag.seconds
+      << " s, in the " << link.report.partitions << " partitions whose leaders have reported\n";
+  if (link.Following().size() < link.topics.size())
+    out << "Late writes:    the source answers for " << link.report.watched << " promoted partitions\n";
+  if (rows.size() > 1) out << "\n" << AlignedTable(rows);
+  if (!faults.empty()) out << "\nFaults (" << link.report.CountFaults() << "):\n" << faults;
+  out.flush();
+  return absl::OkStatus();
+}
+
+absl::Status AlterLink(LinkCommand& command) {
+  const LinkOptions& o = command.options;
+  SYNOD_RETURN_IF_ERROR(
+      command.store.Change(o.name, {}, nullptr, [&o](cluster::Link* link) { link->throttle = o.link.throttle; }));
+  command.Say("done", "Changed the throttle of link " + o.name + ".");
+  return absl::OkStatus();
+}
+
+absl::Status DeleteLink(LinkCommand& command) {
+  const auto read_unused = [&command]() -> absl::StatusOr<StoredLink> {
+    SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
+    if (link.Following().empty()) return link;
+    return absl::FailedPreconditionError("these topics still follow the link: " + SomeNames(link.Following()) +
+                                         "; use `synod link promote` or `failover` first");
+  };
+  SYNOD_RETURN_IF_ERROR(read_unused().status());
+  // From here on the controller adds no topic.
+  SYNOD_RETURN_IF_ERROR(
+      command.store.Change(command.options.name, {}, nullptr, [](cluster::Link* link) { link->ended = true; }));
+  SYNOD_ASSIGN_OR_RETURN(const StoredLink link, read_unused());
+  for (const cluster::LinkFault& fault : link.report.faults) {
+    if (fault.reason == cluster::kLinkStranded) command.Say("warning", fault.ToString());
+  }
+  if (!link.topics.empty() && link.report.watched == 0)
+    command.Say("warning", "the source has not answered lately, so it may have records that were not copied");
+  SYNOD_RETURN_IF_ERROR(command.store.Delete(link));
+  command.Say("done", "Deleted link " + link.name + ". Its topics stay, and so does a fence at the source.");
+  return absl::OkStatus();
+}
+
+absl::Status UnfenceLink(LinkCommand& command) {
+  const LinkOptions& o = command.options;
+  SYNOD_ASSIGN_OR_RETURN(const StoredLink link, command.ReadLink());
+  SYNOD_RETURN_IF_ERROR(link.Select(o.topics).status());
+  std::vector<std::string> topics;
+  for (const auto& [name, topic] : link.topics) {
+    if (!topic.fenced || (!o.topics.empty() && std::ranges::count(o.topics, name) == 0)) continue;
+    if (topic.promoted && !o.force)
+      return absl::FailedPreconditionError(
+          "topic " + name +
+          " is promoted, so both clusters would accept writes; add --force if its producers go back to the source");
+    topics.push_back(name);
+  }
+  if (topics.empty()) return command.Say("done", "The link has set no such fence."), absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), topics));
+  SYNOD_RETURN_IF_ERROR(fence.Set(false));
+  SYNOD_RETURN_IF_ERROR(command.store.Change(
+      o.name, topics, [](StoredLink::Topic* topic, auto*) { return topic->fenced = false, absl::OkStatus(); }));
+  command.Say("done", "Writable at the source again: " + SomeNames(topics) + ".");
+  return absl::OkStatus();
+}
+
+// --brokers may name another cluster than --servers.
+absl::Status CheckOneCluster(LinkCommand& command) {
+  SYNOD_RETURN_IF_ERROR(command.local->Refresh());
+  SYNOD_ASSIGN_OR_RETURN(const auto node, command.store.Get(cluster::kClusterIdPath));
+  if (node.has_value() &&
+      cluster::DecodeClusterId(node->data.value_or("")).value_or("") == command.local->metadata().cluster_id)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the brokers do not belong to the ensemble of --servers; give it their zookeeper.connect, including the chroot");
+}
+
+int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Status (*action)(LinkCommand&)) {
+  if (const absl::Status patterns = cluster::LinkSelection(o.link).status(); !patterns.ok())
+    return env.UsageError(std::string(patterns.message()));
+  client::BlockingClient* const client = (needs & kLinkWrites) != 0 ? env.Session() : env.Reader();
+  if (client == nullptr) return kExitUsage;
+  LinkCommand command{env, o, LinkStore(client)};
+  if ((needs & kLinkSource) != 0) {
+    const auto security = kafka::ReadSecurity(o.source_config);
+    if (!security.ok()) return env.UsageError(absl::StrCat("--source-config: ", security.status().message()));
+    if ((*security)->bootstrap_servers.empty())
+      return env.UsageError(o.source_config + " must name the source in bootstrap.servers");
+    command.source =
+        std::make_unique<BrokerConnections>((*security)->bootstrap_servers, *security, env.settings.timeout);
+    if (const absl::Status read = command.source->Refresh(); !read.ok())
+      return env.Fail({read.code(), absl::StrCat("the source: ", read.message())});
+  }
+  if ((needs & kLinkBrokers) != 0) {
+    BrokerAccess access = ConnectToBrokers(env);
+    if (access.brokers == nullptr) return access.code;
+    command.local = std::move(access.brokers);
+    if (const absl::Status same = CheckOneCluster(command); !same.ok()) return env.Fail(same);
+  }
+  const absl::Status status = action(command);
+  return status.ok() ? kExitOk : env.Fail(status);
+}
+
+CLI::Option* AddLinkThrottle(CLI::App* verb, int64_t* rate) {
+  const auto parse = [rate](std::string& text) {
+    *rate = text == "none" ? 0 : ParseByteRate(text).value_or(-1);
+    return *rate > 0 || text == "none" ? "" : "\"" + text + "\" is not a rate such as 50M, or none";
+  };
+  return verb->add_option("--throttle")
+      ->description("Bytes a second that each broker may copy, such as 50M, or none")
+      ->type_name("RATE")
+      ->check(CLI::Validator(parse, ""));
+}
+
+void AddLinkTime(CLI::App* verb, const char* name, absl::Duration* time, const char* description) {
+  const auto parse = [time](std::string& text) {
+    *time = ParseTime(text).value_or(absl::ZeroDuration());
+    return *time > absl::ZeroDuration() ? "" : NotATime(text);
+  };
+  verb->add_option(name)
+      ->description(absl::StrCat(description, "; default: ", absl::FormatDuration(*time)))
+      ->type_name("TIME")
+      ->check(CLI::Validator(parse, ""));
+}
+
+}  // namespace
+
+void LinkCommand::Say(const char* kind, const std::string& message) const {
+  const std::string label = kind;
+  const bool labelled = label == "note" || label == "warning" || label == "error";
+  env.io.out << (env.settings.json ? JsonText({{"kind", kind}, {"message", message}})
+                                   : Printable(labelled ? label + ": " + message : message))
+             << std::endl;
+}
+
+absl::StatusOr<StoredLink> LinkCommand::ReadLink() {
+  SYNOD_ASSIGN_OR_RETURN(StoredLink link, store.Read(options.name));
+  if (source == nullptr || source->metadata().cluster_id == link.link.source_cluster) return link;
+  return absl::FailedPreconditionError(absl::StrCat(options.source_config, " leads to cluster ",
+                                                    source->metadata().cluster_id, ", but the link's source is ",
+                                                    link.link.source_cluster));
+}
+
+std::string SomeNames(const std::vector<std::string>& names) {
+  constexpr ptrdiff_t kShown = 20;
+  const ptrdiff_t shown = std::min(std::ssize(names), kShown), more = std::ssize(names) - shown;
+  if (names.empty()) return "none";
+  return absl::StrJoin(names.begin(), names.begin() + shown, ", ") +
+         (more > 0 ? absl::StrCat(" and ", more, " more") : "");
+}
+
+void AddLink(CLI::App& app, Environment& env, Run& run) {
+  CLI::App* link =
+      app.add_subcommand("link", "Copy topics from Kafka or another Synod cluster with exact offsets, and switch over");
+  link->require_subcommand(1);
+  link->footer(
+      "Run it against the cluster that holds the copy.\n"
+      "Examples:\n  synod link create old --topics '.*' --source-config old.properties --check\n  synod link describe "
+      "old\n"
+      "  synod link promote old --source-config admin.properties --execute");
+  const auto o = std::make_shared<LinkOptions>();
+  const CLI::Validator is_name(
+      [](std::string& text) -> std::string {
+        return cluster::IsLinkName(text) ? "" : "use up to 100 letters, digits, '-' and '_'";
+      },
+      "");
+  const auto add = [&](const char* name, uint8_t needs, absl::Status (*action)(LinkCommand&), const char* description) {
+    CLI::App* verb = link->add_subcommand(name, description);
+    if (action != &ListLinks) verb->add_option("NAME", o->name, "Name of the link")->required()->check(is_name);
+    if ((needs & kLinkSource) != 0)
+      verb->add_option("--source-config", o->source_config,
+                       "Kafka client properties for the source, with bootstrap.servers")
+          ->type_name("FILE")
+          ->required();
+    return verb->callback([=, &env, &run] { run = [=, &env] { return RunLinkVerb(env, *o, needs, action); }; });
+  };
+  CLI::App* create = add("create", kLinkAll, &CreateLink, "Check the source, and start copying its topics");
+  create->add_option("--topics", o->link.topics, "Regular expression for whole topic names")
+      ->type_name("REGEX")
+      ->required();
+  create->add_option("--groups", o->link.groups, "The same for the groups whose offsets are copied; default: all")
+      ->type_name("REGEX");
+  create->add_flag("--acls", o->link.acls, "Make all ACLs of topics, groups and transactional IDs those of the source");
+  create->add_option("--replication-factor", o->link.replication_factor, "Of new topics; default: the source's")
+      ->check(CLI::Range(1, INT16_MAX).description(""));
+  AddLinkThrottle(create, &o->link.throttle);
+  create->add_flag("--attach", o->attach, "Make existing topics follow the source, which was copied from them");
+  create->add_flag("--check", o->check, "Only print what would not be copied, or would behave differently");
+  create->add_flag("-f,--force", o->force, "Create the link although the check finds errors");
+  add("list", kLinkReads, &ListLinks, "List the links with their lag");
+  add("describe", kLinkReads, &DescribeLink, "Print a link's topics, lag and faults");
+  AddLinkThrottle(add("alter", kLinkWrites, &AlterLink, "Change a link's throttle"), &o->link.throttle)->required();
+  CLI::App* promote = add("promote", kLinkAll, &PromoteLink,
+                          "Fence the source, wait until both sides are equal, and make the topics writable");
+  promote->add_flag("--fenced", o->fenced, "Set no fence, because you have stopped the source's producers");
+  promote->add_flag("--active-groups", o->active_groups,
+                    "Accept groups with members at the source; they read some records again");
+  promote->add_flag("-f,--force", o->force, "Accept groups that continue at a later offset here than at the source");
+  promote->add_option("--max-lag", o->max_lag, "Refuse if the copy is more records behind; default: 1000000");
+  AddLinkTime(promote, "--settle", &o->settle, "How long the source must not grow");
+  AddLinkTime(promote, "--wait", &o->wait, "Give up after this time");
+  CLI::App* failover = add("failover", kLinkWrites | kLinkBrokers, &FailOverLink,
+                           "Make the topics writable without the source; uncopied records are lost");
+  failover->add_flag("-f,--force", o->force, "Also stale topics, which may hold deleted keys");
+  CLI::App* rewind =
+      add("rewind", kLinkAll, &RewindLink, "Cut the records that the source does not have from diverged partitions");
+  CLI::App* unfence =
+      add("unfence", kLinkWrites | kLinkSource, &UnfenceLink, "Remove the fence that promote has set at the source");
+  unfence->add_flag("-f,--force", o->force, "Also for topics that are writable here");
+  add("delete", kLinkWrites, &DeleteLink, "Delete a link that no topic follows; its topics stay");
+  for (CLI::App* verb : {promote, failover})
+    verb->add_flag("--producers-restarted", o->producers_restarted,
+                   "Confirm that no producer from before the upgrade to 0.4 will write to the topics");
+  for (CLI::App* verb : {promote, failover, rewind})
+    verb->add_flag("--execute", o->execute, "Do it; otherwise only the plan is printed");
+  for (CLI::App* verb : {promote, failover, rewind, unfence})
+    verb->add_option("TOPIC", o->topics, "Default: all topics of the link");
+}
+
+}  // namespace synod::cli

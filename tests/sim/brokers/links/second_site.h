@@ -1,0 +1,82 @@
+// A second cluster that copies the simulated one through a link, under faults of its own, and its operator.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/sim/brokers/administrator.h"
+#include "tests/sim/brokers/faults.h"
+#include "tests/sim/brokers/links/checker.h"
+#include "tests/sim/brokers/links/site_network.h"
+#include "tests/sim/brokers/memory_below.h"
+#include "tests/sim/brokers/producer.h"
+
+namespace synod::sim {
+
+// Some seeds fail over in the middle of the faults, write, and then rewind and follow again. All promote at the end.
+class SecondSite {
+ public:
+  struct Parts {
+    uint64_t seed = 0;
+    World* world = nullptr;
+    BrokerNetwork* source_network = nullptr;
+    SiteView source;
+    bool source_is_restored = false;
+    broker::BrokerOptions options;
+    RunCounts* counts = nullptr;
+    BrokerFaults::Say say;
+    // Runs the world until the function returns an empty text. False: the run has failed.
+    std::function<bool(const std::function<std::string()>&)> await;
+  };
+  explicit SecondSite(Parts parts);
+
+  // Once the source has its topics: links them, and begins the faults.
+  void Start();
+  // After every event. Returns a violation, or an empty text.
+  std::string LookAfter();
+  void Calm();
+  // Once the source is quiet.
+  void Finish();
+
+ private:
+  using Edit = std::function<void(broker::cluster::LinkedTopic*)>;
+  void StartProducer();
+  void CutSites();
+  void KeepTombstones();
+  // In one transaction with the link's znode, as `synod link` does.
+  void ChangeTopics(const Edit& edit);
+  void Promote();
+  bool AwaitOwnWrites();
+  void Rewind();
+  std::vector<broker::TopicPartition> SteadyPartitions() const;
+  std::string WhyNotSettled();
+  std::string WhyNotCaughtUp();
+  bool Reports(const std::string& reason, const std::string& topic) const;
+
+  const Parts parts_;
+  Random random_;
+  BrokerNetwork network_;
+  MemoryBelow below_;
+  SiteNetwork::Faults wire_faults_;
+  RecordTruth truth_, side_truth_;      // the second is for the expiring topic
+  std::deque<RecordTruth> own_truths_;  // one for each of producers_
+  RunCounts fault_counts_;
+  ClusterJudge::Brokers brokers_;
+  ClusterJudge judge_;
+  const SiteView site_{&below_, &judge_, &brokers_};
+  LinkChecker checker_;
+  FaultPlan plan_;
+  BrokerFaults faults_;
+  std::unique_ptr<Restores> restores_;
+  std::set<std::string> topics_;  // but for the passing one
+  Administrator source_admin_;
+  std::unique_ptr<SimProducer> expiring_producer_;
+  std::vector<std::unique_ptr<SimProducer>> producers_;  // the last is waiting or writing
+  bool calm_ = false, promoted_ = false, attached_ = false;
+};
+
+}  // namespace synod::sim
