@@ -11,7 +11,7 @@ from tests import CLIENTS
 from tests.harness import java, registries
 from tests.harness.report import EnsembleError, Unavailable
 from tests.interop.kafka import drivers
-from tests.migration import zookeepers
+from tests.migration import link_sites, zookeepers
 
 # The newest releases. The other suites of the Python client use Debian's, which are the oldest that it supports.
 WHEELS = ("grpcio==1.86.1", "protobuf==7.37.1", "setuptools==84.2.1")
@@ -23,6 +23,7 @@ def main():
     clients = {
         "Curator": java.curator_class_path,
         "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
+        "Kafka's server": link_sites.kafka_class_path,
         "Kafka Streams": drivers.streams_class_path,
         "the Python client's dependencies": lambda: registries.wheels(WHEELS, CLIENTS / "wheels"),
         "kafkajs": drivers.kafkajs_modules,

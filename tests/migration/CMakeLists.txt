@@ -1,2 +1,5 @@
-# Moves from real ZooKeeper servers and back.
+# Moves from real ZooKeeper servers and back, and links from Apache Kafka and between clusters.
+set(with_brokers link link_kafka)
+set(link_options INPUTS scripts/cluster.sh broker/protocol/messages.txt)
+set(link_kafka_options PROGRAMS kafka_driver ${link_options} tests/bench/apache_kafka tests/interop/kafka/java)
 synod_script_folder(COST 40 LABELS asan_long INPUTS proto tests/interop/curator)

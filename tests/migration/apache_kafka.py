@@ -35,9 +35,9 @@ def wait_for(condition, what):
 class Program(Process):
     """A Java program with its own directory and log. Use it in a `with`, which kills it but does not start it."""
 
-    def __init__(self, directory, main_class, properties=None):
+    def __init__(self, directory, main_class, properties=None, java=(*JAVA, "-Xmx512m")):
         super().__init__(os.path.basename(directory), directory)
-        self._command = [*JAVA, "-Xmx512m", f"-Dlog4j.configuration=file:{self._write('log4j.properties', LOG4J)}", "-cp", class_path(),
+        self._command = [*java, f"-Dlog4j.configuration=file:{self._write('log4j.properties', LOG4J)}", "-cp", class_path(),
                          main_class, *([self._write("program.properties", properties)] if properties else [])]
 
     def __enter__(self):

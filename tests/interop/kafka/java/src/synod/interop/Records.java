@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -30,6 +31,7 @@ final class Records {
   private static final long PATIENCE_NANOS = 20_000_000_000L;
 
   private final String brokers;
+  private final Map<Integer, Optional<Integer>> lastEpochs = new HashMap<>(); // by partition, as commitSync() sends them
   private final ObjectMapper json;
   private final Transactions transactions = new Transactions();
 
@@ -93,7 +95,7 @@ final class Records {
       Map<TopicPartition, OffsetAndMetadata> next = new HashMap<>();
       for (JsonNode record : records) {
         next.put(new TopicPartition(command.get("topic").asText(), record.get("partition").asInt()),
-            new OffsetAndMetadata(record.get("offset").asLong() + 1));
+            new OffsetAndMetadata(record.get("offset").asLong() + 1, lastEpochs.get(record.get("partition").asInt()), ""));
       }
       consumer.commitSync(next);
       return records;
@@ -128,7 +130,9 @@ final class Records {
     long deadline = System.nanoTime() + PATIENCE_NANOS;
     while (records.size() < count && System.nanoTime() < deadline) {
       for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(200))) {
-        if (records.size() < count) records.add(nodeOf(record));
+        if (records.size() == count) break;
+        records.add(nodeOf(record));
+        lastEpochs.put(record.partition(), record.leaderEpoch());
       }
     }
     return records;

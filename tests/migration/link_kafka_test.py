@@ -1,0 +1,210 @@
+"""Moves a loaded Apache Kafka to Synod through a link, over TLS and SCRAM, while brokers of both sides are killed.
+
+CI runs it with one Kafka 4.4 node. SYNOD_LINK_KAFKA=VERSION selects the full form: three nodes of that release, Kafka Streams and Spark.
+"""
+import itertools
+import os
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests import BIN, CLIENTS, ROOT
+from tests.harness.java import JAVA
+from tests.harness.pytest_suite import run_pytest
+from tests.harness.registries import java_class_path
+from tests.harness.servers import Process
+from tests.interop.kafka import drivers
+from tests.migration.link_sites import KAFKA, PASSWORD, SCRAM, KafkaSite, SynodSite, synod, wait
+from tests.security.kafka_wire import Connection, errors
+
+FULL = os.environ.get("SYNOD_LINK_KAFKA")
+TOPIC, GROUP, CLUSTER = 2, 3, 4
+LITERAL, PREFIXED = 3, 4
+READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS = 3, 4, 8, 10
+DENY, ALLOW = 2, 3
+ACL_FIELDS = ("resource_type", "resource_name", "resource_pattern_type", "principal", "operation", "permission_type")
+ACLS = [(TOPIC, "*", LITERAL, "User:link", DESCRIBE, ALLOW), (CLUSTER, "kafka-cluster", LITERAL, "User:link", DESCRIBE, ALLOW),
+        (TOPIC, "*", LITERAL, "User:link", READ, ALLOW), (TOPIC, "*", LITERAL, "User:link", DESCRIBE_CONFIGS, ALLOW),
+        (GROUP, "*", LITERAL, "User:link", DESCRIBE, ALLOW), (TOPIC, "orders", LITERAL, "User:app", WRITE, ALLOW),
+        (TOPIC, "pay", PREFIXED, "User:eve", READ, DENY)]
+SETTINGS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",
+            **({} if FULL else {"synod.link.sync.interval.ms": 1000})}
+
+
+def add_acls(acls):
+    assert not errors(Connection(26001).ask("CreateAcls", creations=[dict(zip(ACL_FIELDS, acl, strict=True), host="*") for acl in acls]))
+
+
+def acls_at(port):
+    found = Connection(port).ask("DescribeAcls", resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1)
+    return {(each["resource_type"], each["resource_name"], each["pattern_type"], acl["principal"], acl["operation"], acl["permission_type"])
+            for each in found["resources"] for acl in each["acls"]}
+
+
+def librdkafka(site):
+    return drivers.Driver("librdkafka", [BIN / "kafka_driver", site.bootstrap()])
+
+
+class Load:
+    """Plain, compacted and transactional records, and which of them were acknowledged."""
+
+    def __init__(self, kafka):
+        self.orders, self.payments, self._stopped = [], [], threading.Event()
+        self._running = ThreadPoolExecutor().submit(self._run, librdkafka(kafka))
+
+    def _run(self, driver):
+        producer = None
+        for n in itertools.takewhile(lambda _: not self._stopped.wait(0.05), itertools.count()):
+            options = {"codec": drivers.CODECS[n % 5], "acks": -1, "idempotent": True}
+            orders = [{"key": f"k{i}", "value": f"order-{n}-{i}", "headers": {"trace": str(n)}} for i in range(20)]
+            rows = [{"key": f"k{(n + i) % 9}", "value": f"row-{n}" if i else None, "headers": {}} for i in range(3)]
+            try:
+                driver.ask("produce", topic="orders", partition=n % 3, records=orders, **options)
+                self.orders += [order["value"] for order in orders]
+                driver.ask("produce", topic="table", partition=0, records=rows, **options)
+                producer = producer or drivers.TransactionalProducer(driver, "pay")
+                value = f"commit-{n}" if n % 3 else f"abort-{n}"
+                producer.begin().send("payments", value, 0).send("payments", value, 1)
+                if n % 3:
+                    producer.commit()
+                    self.payments.append(value)
+                else:
+                    producer.abort()
+            except drivers.Refused:  # a broker is down for longer than the driver waits
+                producer = None
+        driver.end()
+
+    def advance(self):
+        goal = len(self.payments) + 5
+        wait(lambda: self._running.result() if self._running.done() else len(self.payments) >= goal, "the load goes on")
+
+    def stop(self):
+        self._stopped.set()
+        self._running.result()
+
+
+def count_with_streams(site, directory, first):
+    """Counter.java begins without local state, so it needs the changelog and the group's offsets."""
+    site.produce("words", [f"k{n % 5}:{n}" for n in range(first, first + 200)], "-K:")
+    counter = Process("Kafka Streams", directory).launch([*JAVA, f"-Djava.io.tmpdir={directory}", "-cp", drivers.streams_class_path(),
+                                                          "synod.interop.Counter", site.bootstrap(), "words", "counts", "0", directory])
+    counter.wait_until(lambda: len(site.records("counts", "read_committed")) >= first + 200, "has counted", 180)
+    counter.stop()
+    counts = sorted(record[1] for record in site.records("counts", "read_committed").values())
+    assert counts == sorted(f"{n}/{n // 5 + 1}" for n in range(first + 200))
+
+
+def archive_with_spark(site, directory):
+    """Returns all values that the runs so far have written. Spark keeps its offsets in its checkpoint, and has no group."""
+    class_path = java_class_path(str(ROOT / "tests/migration/spark"), str(CLIENTS / "spark"))
+    job = Process("Spark", directory).launch([*JAVA, "-Xmx1g", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", class_path,
+                                              "Archiver", site.bootstrap(), "orders,payments", directory])
+    assert job.process.wait(300) == 0, job.log()
+    return sorted(line for part in directory.glob("output/part-*") for line in part.read_text().splitlines())
+
+
+def read_as_groups(site, count):
+    found = {}
+    for driver in (librdkafka(site), drivers.Driver("java", [*drivers.java(KAFKA), site.bootstrap()])):
+        found[driver.name] = [record["value"] for record in driver.ask("read_as_group", topic="orders", group=driver.name, count=count)]
+        driver.end()
+    return found
+
+
+def fill(kafka):
+    kafka.create("orders", 3, "flush.ms=100000")
+    kafka.create("table", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
+    kafka.create("payments", 2, "message.timestamp.type=LogAppendTime")
+    for topic in ("trimmed", "words", "counts"):
+        kafka.create(topic, 2)
+    kafka.wait_in_sync()
+    driver = librdkafka(kafka)
+    # One start lies within a batch, and the other partition is empty.
+    for partition, start in ((0, 3), (1, 10)):
+        kafka.produce("trimmed", range(10), "-p", str(partition), "-X", "linger.ms=200")
+        driver.ask("delete_records", topic="trimmed", partition=partition, offset=start)
+    driver.end()
+
+
+def create_link(kafka, site, trust_store):
+    source = site.source_file("old", kafka.bootstrap(26020), {
+        "security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": trust_store,
+        "sasl.mechanism": "SCRAM-SHA-512", "sasl.jaas.config": f'{SCRAM} required username="link" password="{PASSWORD}";'})
+    create = ["link", "create", "old", "--topics", ".*", "--acls", *source]
+    for count, options, code, phrases in ((2, ["--check"], 1, ["needs Read", "needs DescribeConfigs"]),
+                                          (len(ACLS), [], 0, ["flush.ms=100000 is not copied: orders", "`synod user`", "replicas need"])):
+        add_acls(ACLS[:count])
+        wait(lambda count=count: all(len(acls_at(26000 + node)) == count for node in kafka.nodes), "all nodes have the ACLs")
+        print(said := site.synod(*create, *options, code=code))
+        assert all(phrase in said for phrase in phrases)
+
+
+def compare(kafka, site, load):
+    for topic, isolation in itertools.product(("orders", "payments", "trimmed"), ("read_uncommitted", "read_committed")):
+        assert site.records(topic, isolation) == kafka.records(topic, isolation), topic
+    assert set(load.orders) <= {record[1] for record in site.records("orders").values()}
+    payments = [record[1] for record in site.records("payments", "read_committed").values()]
+    assert all(payments.count(value) == 2 for value in load.payments)
+    assert not [value for value in payments if value.startswith("abort")]
+    there, here = kafka.records("table"), site.records("table")
+    assert all(here[place] == there[place] for place in here.keys() & there.keys())
+    assert {record[0]: record for record in here.values()} == {record[0]: record for record in there.values()}
+
+
+def test_move_from_kafka(tmp_path):
+    synod("certs", tmp_path / "tls", "--host", "localhost,127.0.0.1")
+    with (KafkaSite(tmp_path / "kafka", FULL or KAFKA, 3 if FULL else 1, tmp_path / "tls/hosts/localhost/keystore.pem") as kafka,
+          SynodSite(tmp_path / "synod", 21000, 3, SETTINGS) as site):
+        fill(kafka)
+        load = Load(kafka)
+        try:
+            load.advance()
+            wait(lambda: (0, 1) not in kafka.records("table"), "Kafka has compacted the table")
+            create_link(kafka, site, tmp_path / "tls/ca.pem")
+            if FULL:
+                count_with_streams(kafka, tmp_path / "streams-kafka", 0)
+                assert archive_with_spark(kafka, tmp_path / "spark")
+            before = read_as_groups(kafka, 30)
+            for number in list(kafka.nodes)[:2]:
+                load.advance()
+                site.kill_broker(victim := site.controller())
+                kafka.nodes[number].stop()
+                site.start_broker(victim)
+                kafka.start_broker(number)
+                kafka.wait_in_sync()
+            load.advance()
+        finally:
+            load.stop()
+        site.wait_healthy("old", 14 if FULL else 12)
+        promote = ["link", "promote", "old", *site.source_file("admin", kafka.bootstrap())]
+        wait(lambda: "have members" not in site.synod(*promote, code=None), "the session of Kafka Streams has ended")
+        began = time.monotonic()
+        print(site.synod(*promote, "--execute", *([] if FULL else ["--settle", "2s"])))
+        print(f"promote took {time.monotonic() - began:.1f} s; {len(load.orders)} orders and {len(load.payments)} commits")
+        compare(kafka, site, load)
+
+        assert acls_at(int(site.broker_host(1).split(":")[1])) == {acl for acl in ACLS if acl[0] != CLUSTER}, "and not the fence"
+        login = ("security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=app", f"sasl.password={PASSWORD}",
+                 f"ssl.ca.location={tmp_path}/tls/ca.pem", "ssl.endpoint.identification.algorithm=none")
+        with pytest.raises(drivers.Refused, match="authorization failed"):
+            drivers.Kcat(kafka.bootstrap(26020)).run(["-P", "-t", "orders", *(f"-X{each}" for each in login)], "fenced\n")
+        site.produce("orders", ["new-1", "new-2"])
+        site.produce("trimmed", ["next"], "-p", "1")
+        assert site.records("trimmed")[1, 10][1] == "next"
+        everything = sorted(record[1] for record in site.records("orders").values())
+        for group, after in read_as_groups(site, len(everything) - 30).items():
+            assert sorted(before[group] + after) == everything, f"{group} has repeated or skipped a record"
+        if FULL:
+            count_with_streams(site, tmp_path / "streams-synod", 200)
+            payments = [record[1] for record in site.records("payments", "read_committed").values()]
+            assert archive_with_spark(site, tmp_path / "spark") == sorted(everything + payments)
+        kafka.produce("orders", ["of a super user"])
+        wait(lambda: site.faults("old") == {("orders", "stranded records")}, "the forgotten producer is reported")
+        assert PASSWORD not in site.logs(100_000) + site.synod("export", "/synod")
+
+
+if __name__ == "__main__":
+    sys.exit(run_pytest(__file__))

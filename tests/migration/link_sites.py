@@ -1,0 +1,148 @@
+"""The clusters of the tests and the benchmark of links: Synod's, and Apache Kafka's in KRaft mode."""
+import json
+import subprocess
+from pathlib import Path
+
+from tests import BIN, CLIENTS, ROOT
+from tests.harness.brokers import Brokers
+from tests.harness.java import JAVA
+from tests.harness.registries import java_class_path
+from tests.harness.report import equal, eventually
+from tests.harness.servers import Process, write_config
+from tests.interop.kafka.drivers import Kcat
+
+KAFKA = "4.4.0"
+PATIENCE = 120
+PASSWORD = "Tr0ub4dor-link"
+SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
+
+
+def kafka_class_path(version=KAFKA):
+    return java_class_path(str(ROOT / "tests/bench/apache_kafka"), str(CLIENTS / f"kafka-server-{version}"), f"-Dkafka.version={version}")
+
+
+def wait(condition, what):
+    return eventually(condition, what, PATIENCE)
+
+
+def synod(*words, code=0):
+    done = subprocess.run([BIN / "synod", *map(str, words)], capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
+    if code is not None:
+        equal(done.returncode, code, f"{words}: {done.stdout}{done.stderr}")
+    return done.stdout + done.stderr
+
+
+class Cluster:
+    """What both kinds can do, through `synod` and `bootstrap`."""
+
+    def produce(self, topic, values, *options):
+        Kcat(self.bootstrap()).run(["-P", "-t", topic, "-X", "enable.idempotence=true", *options], "".join(f"{v}\n" for v in values))
+
+    def records(self, topic, isolation="read_uncommitted"):
+        """By partition and offset."""
+        lines = Kcat(self.bootstrap()).run(["-CJqe", "-t", topic, "-X", f"isolation.level={isolation}", "-X", "fetch.wait.max.ms=10",
+                                            "-X", "check.crcs=true"])
+        return {(r["partition"], r["offset"]): (r["key"], r["payload"], r["ts"], r["tstype"], r.get("headers"))
+                for r in map(json.loads, lines.splitlines())}
+
+    def create(self, topic, partitions=1, *settings):
+        self.synod("topic", "create", topic, "--partitions", partitions, *(word for each in settings for word in ("--config", each)))
+
+
+class SynodSite(Brokers, Cluster):
+    def __init__(self, directory, base_port, brokers=3, settings=None):
+        self.links = Path(f"{directory}-links")
+        self.links.mkdir(parents=True)
+        super().__init__(directory, base_port, 1, brokers, broker_settings={
+            "synod.link.config.dir": self.links, "auto.create.topics.enable": "false", **(settings or {})})
+
+    def __enter__(self):
+        self.up()
+        wait(lambda: "topic.links" in self.synod("get", "/synod/features", code=None), "links are enabled")
+        return self
+
+    def __exit__(self, *_):
+        self.down()
+
+    def synod(self, *words, code=0):
+        return synod("--servers", self.hosts(), "--timeout", "30s", *words, code=code)
+
+    def source_file(self, name, bootstrap, settings=None):
+        """Writes it, and returns the options that name it."""
+        write_config(self.links / "new", {"bootstrap.servers": bootstrap, **(settings or {})})
+        return "--source-config", (self.links / "new").rename(self.links / f"{name}.properties")
+
+    def describe(self, link):
+        return json.loads(self.synod("--json", "link", "describe", link))
+
+    def faults(self, link):
+        return {(fault["topic"], fault["reason"]) for fault in self.describe(link)["faults"]}
+
+    def wait_healthy(self, link, partitions):
+        def healthy():
+            state = self.describe(link)
+            return (state["partitions"], state["fault_count"], state["lag_records"]) == (partitions, 0, 0)
+        try:
+            wait(healthy, f"link {link} has caught up")
+        except AssertionError as error:
+            raise AssertionError(self.synod("link", "describe", link)) from error
+
+    def pids(self):
+        return [int(file.read_text()) for file in Path(self.data).glob("*/pid")]
+
+
+class KafkaSite(Cluster):
+    """Node N listens on 26000+N, where everybody is a super user. With a key store it has ACLs, and SASL_SSL on 26020+N."""
+
+    def __init__(self, directory, version=KAFKA, brokers=1, key_store=None, java=JAVA):
+        self.nodes = {number: Process(f"Kafka {number}", f"{directory}/{number}") for number in range(1, brokers + 1)}
+        self._java = [*java, "-Xmx1g", "-cp", kafka_class_path(version)]
+        for number, node in self.nodes.items():
+            listeners = f"PLAINTEXT://127.0.0.1:{26000 + number},CONTROLLER://127.0.0.1:{26010 + number}"
+            security = key_store and {
+                "listeners": f"{listeners},SASL_SSL://127.0.0.1:{26020 + number}", "ssl.keystore.type": "PEM",
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
+                "ssl.keystore.location": key_store, "sasl.enabled.mechanisms": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS",
+                "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": f"{SCRAM} required;",
+                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+            write_config(f"{node.directory}/server.properties", {
+                "process.roles": "broker,controller", "node.id": number, "log.dirs": f"{node.directory}/data", "listeners": listeners,
+                "controller.listener.names": "CONTROLLER", "auto.create.topics.enable": "false", "log.cleaner.backoff.ms": 500,
+                "controller.quorum.voters": ",".join(f"{each}@127.0.0.1:{26010 + each}" for each in self.nodes),
+                "log.cleaner.dedupe.buffer.size": 4 << 20, "group.initial.rebalance.delay.ms": 0, "transaction.state.log.min.isr": 1,
+                "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "min.insync.replicas": min(brokers, 2),
+                **{f"{kind}.replication.factor": brokers for kind in ("default", "offsets.topic", "transaction.state.log")},
+                **(security or {})})
+
+    def __enter__(self):
+        users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in ("link", "app")]
+        for node in self.nodes.values():
+            node.launch([*self._java, "kafka.tools.StorageTool", "format", "--cluster-id=MkU3OEVBNTcwNTJENDM2Qg", *users,
+                         "--config", f"{node.directory}/server.properties"])
+        for number, node in self.nodes.items():
+            equal(node.process.wait(), 0, node.log())
+            self.start_broker(number)
+        self.wait_in_sync()
+        return self
+
+    def __exit__(self, *_):
+        for node in self.nodes.values():
+            node.stop()
+
+    def start_broker(self, number):
+        self.nodes[number].launch([*self._java, "kafka.Kafka", f"{self.nodes[number].directory}/server.properties"])
+
+    def wait_in_sync(self):
+        def in_sync(number):
+            done = subprocess.run(["kcat", "-LJ", "-b", f"127.0.0.1:{26000 + number}"], capture_output=True, check=False)
+            found = json.loads(done.stdout) if done.returncode == 0 else {"brokers": []}
+            return len(found["brokers"]) == len(self.nodes) and all(
+                each["leader"] > 0 and len(each["isrs"]) == len(each["replicas"]) for t in found["topics"] for each in t["partitions"])
+        for number, node in self.nodes.items():
+            node.wait_until(lambda number=number: in_sync(number), "has all replicas in sync", PATIENCE)
+
+    def bootstrap(self, first_port=26000):
+        return ",".join(f"127.0.0.1:{first_port + number}" for number in self.nodes)
+
+    def synod(self, *words, code=0):
+        return synod("--brokers", self.bootstrap(), "--timeout", "60s", *words, code=code)
