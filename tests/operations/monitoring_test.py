@@ -71,6 +71,8 @@ CASES = [
     ("UnderReplicated", "broker", {"synod_broker_under_replicated_partitions/1": 4}),
     ("QuarantinedReplicas", "broker", {"synod_broker_quarantined_replicas/3": 1}),
     ("TruncatedRecords", "broker", {"synod_broker_truncated_logs/3": 1}),
+    ("LinkFault", "broker", {"synod_broker_link_faults/2": 1}),
+    ("LinkLagging", "broker", {"synod_broker_link_lag_seconds/2": 90}),
     ("LastStableOffsetStuck", "broker", {"synod_partition_last_stable_offset": 5, "synod_partition_high_watermark": 6}),
     ("", "broker", {"synod_partition_last_stable_offset": "0+9x90", "synod_partition_high_watermark": "5+9x90"}),  # busy
     ("", "broker", {"synod_partition_high_watermark": "0x85 1x4"}),  # a new transaction in an idle partition
@@ -178,12 +180,16 @@ def prometheus_answers_every_query_from_a_running_cluster(site):
         site.synod("topic", "create", "orders", "--replication-factor", 2)
         site.synod("produce", "orders", "first")
         site.synod("consume", "orders", "--group", "billing", "--count", 1)
+        # It has no file, which is a fault.
+        link = {"version": 1, "source_cluster": "", "topics": "", "groups": "", "replication_factor": 0, "throttle": 0}
+        site.synod("create", "-p", "/synod/links/other", json.dumps(link))
         site.synod("backup", Path(site.path, "backup"), admin=True)
         eventually(lambda: has_data("count(up == 1) == 5"), "Prometheus has scraped every server", DEADLINE_SECONDS)
         try:
             eventually(all_answered, "every query has data", DEADLINE_SECONDS)
         except AssertionError as error:
             raise AssertionError("no data for:\n" + "\n".join(sorted(unanswered))) from error
+        site.synod("link", "delete", "other")
         selector, label = re.fullmatch(r"label_values\((.*), (\w+)\)", dashboard["templating"]["list"][1]["query"]).groups()
         equal(api(f"label/{label}/values", **{"match[]": selector}), ["main"])
 

@@ -208,6 +208,20 @@ groups:
         annotations:
           summary: "Broker {{ $labels.instance }} truncated records that may have been committed, and keeps {{ $value }} copies for a limited time"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#truncated-records
+      - alert: SynodLinkFault
+        expr: synod_broker_link_faults{job="synod-broker"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} reports '{{ $labels.reason }}' on broker {{ $labels.instance }}"
+          runbook_url: file:///usr/share/doc/synod/links.md#lag-and-faults
+      - alert: SynodLinkLagging
+        expr: synod_broker_link_lag_seconds{job="synod-broker"} > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Link {{ $labels.link }} is {{ $value }} s behind its source on broker {{ $labels.instance }}"
+          runbook_url: file:///usr/share/doc/synod/links.md#lag-and-faults
       - alert: SynodLogDirectoryOffline
         expr: avg_over_time(synod_broker_log_dir_offline{job="synod-broker"}[5m]) > 0.25
         for: 1m
