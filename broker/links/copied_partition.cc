@@ -63,19 +63,22 @@ LocalLog CopiedPartition::local() const { return LocalLogOf(*replica()); }
 void CopiedPartition::Route(const SourceTopic* topic) {
   const cluster::LinkedTopic* const linked = context_.image->links().Following(topic_id_);
   if (replica() == nullptr || linked == nullptr || cursor_.state().stale) return;
+  const auto gone = [&](const char* detail) {
+    if (linked->source_id.empty()) cursor_.Doubt();  // nothing else tells a new topic of this name from the old one
+    Fail({cluster::kLinkSourceGone, detail});
+  };
   if (topic == nullptr || topic->error == ErrorCode::kUnknownTopicOrPartition)
-    return Fail({cluster::kLinkSourceGone, "the source has no such topic"});
+    return gone("the source has no such topic");
   if (topic->error != ErrorCode::kNone) return Fail(FaultOf("Metadata", Code(topic->error)));
-  if (linked->IsReplacedBy(topic->id))
-    return Fail({cluster::kLinkSourceGone, "the source's topic was deleted and created again"});
-  if (name_.partition >= std::ssize(topic->partitions))
-    return Fail({cluster::kLinkSourceGone, "the source has no such partition"});
+  if (linked->IsReplacedBy(topic->id)) return gone("the source's topic was deleted and created again");
+  if (name_.partition >= std::ssize(topic->partitions)) return gone("the source has no such partition");
   const SourceLeader& leader = topic->partitions[name_.partition];
   if (routed_ && (leader == leader_ || leader.epoch < leader_.epoch)) return;
   if (leader.broker == kNoBroker) return Fail({cluster::kLinkUnreachable, "the source's partition has no leader"});
   // Such a leader cannot know the last batch, so its answers would prove nothing.
   if (const LeaderEpoch last = local().last_epoch; leader.epoch < last) {
     const bool lasts = cursor_.state().unconfirmed || context_.clock->Monotonic() - worked_at_ > kPassingTrouble;
+    if (lasts) cursor_.Doubt();
     return Fail({lasts ? cluster::kLinkDiverged : cluster::kLinkUnreachable,
                  absl::StrCat("the log has records of leader epoch ", last.value(), ", but the source is at ",
                               leader.epoch.value(), "; see `synod link rewind`")});

@@ -55,9 +55,13 @@ void Cursor::Confirm() {
   step_ = Step::kFetch;
 }
 
-LinkFault Cursor::Diverged(std::string detail) {
+void Cursor::Doubt() {
   verified_ = false;
   state_.unconfirmed = true;
+}
+
+LinkFault Cursor::Diverged(std::string detail) {
+  Doubt();
   return {cluster::kLinkDiverged, std::move(detail) + "; see `synod link rewind`"};
 }
 

@@ -47,6 +47,8 @@ class Cursor {
   // Shortens `records` to the batches that are to be appended.
   cluster::LinkFault OnRecords(const LocalLog& log, int64_t source_end, int64_t asked_ms, int64_t now_ms,
                                std::string_view* records);
+  // The source's log may be another one, so it must show the last batch again. Restart is due.
+  void Doubt();
   void OnOutOfRange() { step_ = Step::kFindStart; }
   // The log has taken some or all of `records`, or has started over.
   void OnLogChanged(const LocalLog& log, std::string_view records);

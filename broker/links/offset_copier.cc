@@ -15,6 +15,7 @@ namespace {
 constexpr absl::Duration kLocalEndsTimeout = absl::Seconds(2);
 constexpr size_t kRoundOffsetBytesMax = 256 << 20;
 constexpr size_t kOffsetEntryBytes = 200;
+constexpr size_t kBrokersAskedAtOnce = 4;
 
 }  // namespace
 
@@ -30,15 +31,22 @@ void OffsetCopier::Run() {
   if (context_.link().groups.empty() || std::ranges::none_of(context_.image->links().topics(), follows)) return;
   context_.source->ReadTopics(std::vector<std::string>(), Then([this](const absl::StatusOr<SourceTopics>& topics) {
                                 if (Failed(topics.status())) return;
-                                asking_ = context_.source->brokers().size();
-                                for (const auto& [broker, address] : context_.source->brokers()) ListGroups(broker);
+                                for (const auto& entry : context_.source->brokers()) unasked_.push_back(entry.first);
+                                asking_ = kBrokersAskedAtOnce;
+                                for (size_t i = 0; i < kBrokersAskedAtOnce; ++i) ListGroups();
                               }));
 }
 
-void OffsetCopier::ListGroups(BrokerId broker) {
+void OffsetCopier::ListGroups() {
+  if (unasked_.empty()) {
+    if (--asking_ == 0 && !offsets_.empty()) ReadSourceTopics();
+    return;
+  }
+  const BrokerId broker = unasked_.back();
+  unasked_.pop_back();
   context_.source->Call(
       broker, protocol::ListGroupsRequest(), {2, 3}, Then([this, broker](const auto& response, ReceiveBuffer*) {
-        if (Failed(response.status())) return FetchOffsets(broker, {});
+        if (Failed(response.status())) return ListGroups();
         if (response->error_code != 0) AddFault(FaultOf("ListGroups", response->error_code));
         const cluster::LinkSelection selection(context_.link());
         std::vector<std::string> own;
@@ -51,23 +59,24 @@ void OffsetCopier::ListGroups(BrokerId broker) {
       }));
 }
 
-void OffsetCopier::FetchOffsets(BrokerId broker, std::vector<std::string> groups) {
-  if (groups.empty()) {
-    if (--asking_ > 0 || offsets_.empty()) return;
-    // Only now, because the offsets may be those of a topic that was created again meanwhile.
-    std::set<std::string> names;
-    for (const auto& [group, offsets] : offsets_) {
-      for (const auto& [name, offset] : offsets) names.insert(name.topic);
-    }
-    return context_.source->ReadTopics(std::vector(names.begin(), names.end()),
-                                       Then([this](const absl::StatusOr<SourceTopics>& topics) {
-                                         if (!Failed(topics.status())) ReadLocalEnds(*topics);
-                                       }));
+// Only now, because the offsets may be those of a topic that was created again meanwhile.
+void OffsetCopier::ReadSourceTopics() {
+  std::set<std::string> names;
+  for (const auto& [group, offsets] : offsets_) {
+    for (const auto& [name, offset] : offsets) names.insert(name.topic);
   }
+  const auto read = [this](const absl::StatusOr<SourceTopics>& topics) {
+    if (!Failed(topics.status())) ReadLocalEnds(*topics);
+  };
+  context_.source->ReadTopics(std::vector(names.begin(), names.end()), Then(read));
+}
+
+void OffsetCopier::FetchOffsets(BrokerId broker, std::vector<std::string> groups) {
+  if (groups.empty()) return ListGroups();
   // Without require_stable, which would hide the last commit of a group that is always in a transaction.
   protocol::OffsetFetchRequest request{.group_id = groups.back()};
   auto done = [this, broker, groups = std::move(groups)](const auto& response, ReceiveBuffer*) mutable {
-    if (Failed(response.status())) return FetchOffsets(broker, {});
+    if (Failed(response.status())) return ListGroups();
     TakeOffsets(groups.back(), *response);
     groups.pop_back();
     FetchOffsets(broker, std::move(groups));

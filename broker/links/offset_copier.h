@@ -21,7 +21,8 @@ class OffsetCopier final : public Duty {
 
   // The steps of a round. Each but the last ends when `asking_` is 0.
   void Run() override;
-  void ListGroups(BrokerId broker);
+  void ListGroups();
+  void ReadSourceTopics();
   void FetchOffsets(BrokerId broker, std::vector<std::string> groups);
   void TakeOffsets(const std::string& group, const protocol::OffsetFetchResponse& response);
   void ReadLocalEnds(const SourceTopics& topics);
@@ -31,6 +32,7 @@ class OffsetCopier final : public Duty {
 
   group::GroupCoordinator* const groups_;
   protocol::PeerClient* const peers_;
+  std::vector<BrokerId> unasked_;  // of the source
   size_t asking_ = 0;
   int32_t link_version_ = -1;
   size_t bytes_ = 0;                        // of the next member

@@ -88,6 +88,11 @@ void RecordCopier::StoreStates() {
     cluster::LinkedPartition wanted = stored;
     wanted.unconfirmed = own.unconfirmed;
     wanted.stale |= own.stale;
+    // Every in-sync replica has applied the permit, and the source may yet write in the epoch that it names.
+    if (partition->cursor().verified() && replica->high_watermark() > stored.rewind_offset) {
+      wanted.rewind_epoch = kNoEpoch;
+      wanted.rewind_offset = -1;
+    }
     const int64_t step_ms = std::max(settings.delete_retention_ms / 32, kStoredTimeStepMsMin);
     if (settings.compact && own.current_ms - std::max(stored.current_ms, topic->since_ms) > step_ms)
       wanted.current_ms = own.current_ms;

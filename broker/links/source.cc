@@ -13,7 +13,7 @@ namespace {
 
 constexpr absl::Duration kSourceTimeout = absl::Seconds(10);
 constexpr absl::Duration kSourceFetchTimeout = absl::Seconds(30);
-constexpr size_t kSourceBrokersMax = 1000;
+constexpr size_t kSourceBrokersMax = 500;
 constexpr size_t kSourceNameBytesMax = 255;
 constexpr size_t kMetadataAttempts = 3;  // among the known brokers, and again among the bootstrap servers
 

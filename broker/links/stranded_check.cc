@@ -1,10 +1,10 @@
 #include "broker/links/stranded_check.h"
 
-#include <string>
+#include <algorithm>
+#include <memory>
 #include <utility>
-#include <vector>
 
-#include "broker/cluster/maps.h"
+#include "broker/cluster/link_rules.h"
 
 namespace synod::broker::links {
 
@@ -15,35 +15,46 @@ void StrandedCheck::AddTo(cluster::LinkReport* report) const {
 
 void StrandedCheck::Run() {
   last_answers_ = std::exchange(answers_, 0);
-  std::vector<std::string> names;
-  for (const auto& [id, topic] : context_.image->links().topics()) {
-    if (topic.link != context_.name || !topic.promoted) continue;
-    names.push_back(topic.name);
-    for (auto it = source_ends_.lower_bound({topic.name, 0}); it != source_ends_.end() && it->first.topic == topic.name;
-         ++it) {
-      const int64_t from = topic.partition(it->first.partition).promoted_at;
-      if (it->second <= std::max<int64_t>(from, 0)) continue;
-      AddFault({cluster::kLinkStranded,
-                from < 0 ? absl::StrCat("the source ends at offset ", it->second,
-                                        ", and the partition was offline or missing at the promotion")
-                         : absl::StrCat("the source has offsets ", from, " to ", it->second - 1,
-                                        ", which were not copied before the promotion")},
-               topic.name, it->first.partition);
-    }
+  const Topics known = LinkedTopics();
+  for (const auto& [name, end] : source_ends_) {
+    const auto topic = known.find(name.topic);
+    const int64_t from = topic == known.end() ? 0 : topic->second->partition(name.partition).promoted_at;
+    if (end <= std::max<int64_t>(from, 0) || (topic != known.end() && !IsPromoted(*topic->second))) continue;
+    AddFault(
+        {cluster::kLinkStranded, from < 0 ? absl::StrCat("the source ends at offset ", end,
+                                                         ", and the partition was offline or missing at the promotion")
+                                          : absl::StrCat("the source has offsets ", from, " to ", end - 1,
+                                                         ", which were not copied before the promotion")},
+        name.topic, name.partition);
   }
-  if (names.empty()) return;
-  context_.source->ReadTopics(names, Then([this](const absl::StatusOr<SourceTopics>& topics) {
+  const auto promoted = [this](const auto& entry) { return IsPromoted(*entry.second); };
+  if (std::ranges::none_of(known, promoted)) return source_ends_.clear();
+  context_.source->ReadTopics(std::nullopt, Then([this](const absl::StatusOr<SourceTopics>& topics) {
                                 if (topics.ok()) ReadEnds(*topics);
                               }));
 }
 
-void StrandedCheck::ReadEnds(const SourceTopics& topics) {
-  const auto leaders = std::make_shared<std::map<TopicPartition, SourceLeader>>();
+StrandedCheck::Topics StrandedCheck::LinkedTopics() const {
+  Topics topics;
   for (const auto& [id, topic] : context_.image->links().topics()) {
-    const SourceTopic* const source = cluster::Find(topics, topic.name);
-    if (topic.link != context_.name || !topic.promoted || source == nullptr || topic.IsReplacedBy(source->id)) continue;
-    for (int32_t i = 0; i < std::ssize(source->partitions); ++i) (*leaders)[{topic.name, i}] = source->partitions[i];
+    if (topic.link == context_.name || !topics.contains(topic.name)) topics[topic.name] = &topic;
   }
+  return topics;
+}
+
+void StrandedCheck::ReadEnds(const SourceTopics& topics) {
+  const Topics known = LinkedTopics();
+  const cluster::LinkSelection selection(context_.link());
+  const auto leaders = std::make_shared<std::map<TopicPartition, SourceLeader>>();
+  for (const auto& [name, source] : topics) {
+    // A producer that was left behind may have created a topic since.
+    const bool watched = known.contains(name) ? IsPromoted(*known.at(name)) && !known.at(name)->IsReplacedBy(source.id)
+                                              : context_.link().ended && selection.HasTopic(name);
+    for (int32_t i = 0; watched && i < std::ssize(source.partitions); ++i) (*leaders)[{name, i}] = source.partitions[i];
+  }
+  std::erase_if(source_ends_, [&](const auto& entry) {
+    return !known.contains(entry.first.topic) && !leaders->contains(entry.first);
+  });
   for (auto& [broker, request] : RequestsForEnds(*leaders)) {
     context_.source->Call(broker, std::move(request), {5, 7},
                           Then([this, leaders](const auto& response, ReceiveBuffer*) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 
 #include "broker/links/duty.h"
 
@@ -14,7 +15,12 @@ class StrandedCheck final : public Duty {
   void AddTo(cluster::LinkReport* report) const override;
 
  private:
+  using Topics = std::map<std::string, const cluster::LinkedTopic*>;
+
   void Run() override;
+  // Those of all links, by name.
+  Topics LinkedTopics() const;
+  bool IsPromoted(const cluster::LinkedTopic& topic) const { return topic.link == context_.name && topic.promoted; }
   void ReadEnds(const SourceTopics& topics);
 
   std::map<TopicPartition, int64_t> source_ends_;  // the last that were seen

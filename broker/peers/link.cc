@@ -18,6 +18,7 @@ constexpr size_t kFirstBufferBytes = 64 << 10;
 constexpr size_t kKeptBufferBytes = 2 << 20;  // one that grew beyond is given back when answers are small again
 constexpr int kSmallAnswersInARow = 16;       // a busy follower gets some between the large ones
 constexpr size_t kMaxAnswerBytes = 256 << 20;
+constexpr int kLargeAnswersMax = 2;
 constexpr double kRenewAt = 0.8;  // of the lifetime of a SASL session
 
 }  // namespace
@@ -139,6 +140,11 @@ void Link::OnRead(net::IoResult result) {
         absl::StrCat("invalid response size ", size,
                      "; check advertised.listeners of that broker, and the protocol of its listener")));
   }
+  if (whole > kWholeAnswerBytesMax && large_answer_ == nullptr) {
+    if (parts_.large_answers.use_count() > kLargeAnswersMax)
+      return Fail(absl::UnavailableError(absl::StrCat("no room for a third large response, of ", size, " bytes")));
+    large_answer_ = parts_.large_answers.lock();
+  }
   if (whole > in_size_) {
     in_size_ = std::bit_ceil(whole);  // pages that are never used cost nothing
     std::unique_ptr<char[]> larger(new char[in_size_]);
@@ -149,7 +155,8 @@ void Link::OnRead(net::IoResult result) {
   ReceiveBuffer buffer({in_, {in_.get(), in_size_}});
   OnAnswer({in_.get(), whole}, &buffer);
   small_answers_ = whole <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
-  if (buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
+  const bool was_limited = std::exchange(large_answer_, nullptr) != nullptr;
+  if (was_limited || buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
   }
@@ -178,6 +185,7 @@ void Link::Close() {
   if (std::exchange(closed_, true)) return;
   ++turn_;
   take_ = nullptr;
+  large_answer_ = nullptr;
   if (stream_ != nullptr) stream_->Close();
   deadline_.cancel();
 }

@@ -37,6 +37,7 @@ class Link : public std::enable_shared_from_this<Link> {
     net::TlsHandshaker* handshaker;  // null without TLS
     auth::Runner* runner;            // null without SASL
     net::IoThreads* io_threads;
+    std::weak_ptr<void> large_answers;  // has one owner, and one more for each that is being received; null: no limit
   };
 
   Link(const Parts& parts, PeerFetches::Address address, Observer observer);
@@ -88,6 +89,7 @@ class Link : public std::enable_shared_from_this<Link> {
   size_t in_size_ = 0;
   size_t in_used_ = 0;     // by the current answer
   int small_answers_ = 0;  // in a row
+  std::shared_ptr<void> large_answer_;
 };
 
 }  // namespace synod::broker::peers

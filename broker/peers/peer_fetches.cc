@@ -26,6 +26,11 @@ PeerFetches::~PeerFetches() {
   }
 }
 
+void PeerFetches::SetForeign(std::string label) {
+  label_ = std::move(label);
+  large_answers_ = std::make_shared<char>();
+}
+
 void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                         absl::AnyInvocable<void(Answer)> done) {
   const auto encode = [&](int32_t correlation_id, std::string* frame) {
@@ -59,7 +64,8 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
   const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
   if (idle != links.end()) return *idle;
   auto observer = [this, broker, at = *address](const absl::Status& status) { LogChange(broker, at, status); };
-  const Link::Parts parts{loop_, &resolver_, &security_, handshaker_.get(), runner_.get(), &io_threads_};
+  const Link::Parts parts{loop_,         &resolver_,   &security_,    handshaker_.get(),
+                          runner_.get(), &io_threads_, large_answers_};
   return links.emplace_back(std::make_shared<Link>(parts, *address, std::move(observer)));
 }
 

@@ -53,8 +53,9 @@ class PeerFetches final : public protocol::PeerClient {
   // The callback of a link. `buffer` holds the frame, and is null with an error.
   using Take = absl::AnyInvocable<void(const Frame& frame, ReceiveBuffer* buffer)>;
   void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done);
-  // What the log calls the brokers of another cluster.
-  void set_label(std::string label) { label_ = std::move(label); }
+  // The brokers are those of another cluster, which the log calls `label`. Only two at a time may send a response above
+  // Link::kWholeAnswerBytesMax. REQUIRES: nothing was asked yet.
+  void SetForeign(std::string label);
   // The destructor would wait for it, and a KDC that is down can take long.
   bool LoginRuns() const { return runner_ != nullptr && runner_->Busy(); }
 
@@ -79,6 +80,7 @@ class PeerFetches final : public protocol::PeerClient {
   net::IoThreads io_threads_;
   std::map<BrokerId, Peer> peers_;
   std::string label_;
+  std::shared_ptr<void> large_answers_;  // see Link::Parts
 };
 
 }  // namespace synod::broker::peers

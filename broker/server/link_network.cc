@@ -12,6 +12,7 @@ namespace synod::broker::server {
 namespace {
 
 constexpr absl::Duration kLinkSweepInterval = absl::Seconds(30);
+constexpr size_t kBrokersOfOneClientMax = 600;  // each keeps a connection; with the bootstrap servers
 
 std::filesystem::file_time_type ModifiedOrNever(const std::string& path) {
   std::error_code ignored;
@@ -67,15 +68,20 @@ absl::StatusOr<std::vector<LinkNetwork::Address>> LinkNetwork::Load(const std::s
   client->connections = std::make_unique<peers::PeerFetches>(
       loop_, [client](BrokerId) { return std::optional(client->next); }, process::SystemLookUp,
       peers::PeerSecurity{security->tls, security->mechanism, security->mechanism_name}, threads_);
-  client->connections->set_label("the source of link " + link);
+  client->connections->SetForeign("the source of link " + link);
   return addresses;
 }
 
 void LinkNetwork::Exchange(const std::string& link, BrokerId broker, const Address& address,
                            protocol::PeerClient::Encode encode, absl::Duration timeout, Take done) {
   Client* const client = ClientOf(link);
-  if (client->connections == nullptr)
-    return loop_->Post([why = client->bootstrap.status(), done = std::move(done)]() mutable { done(why, nullptr); });
+  absl::Status refusal = client->bootstrap.status();
+  if (client->brokers.size() == kBrokersOfOneClientMax && !client->brokers.contains(broker))
+    refusal =
+        absl::UnavailableError(absl::StrCat("the source has lately named over ", kBrokersOfOneClientMax, " brokers"));
+  client->failed |= !refusal.ok();
+  if (!refusal.ok()) return loop_->Post([refusal, done = std::move(done)]() mutable { done(refusal, nullptr); });
+  client->brokers.insert(broker);
   client->next = {address.host, address.port};
   ++client->requests;
   client->connections->Ask(

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -31,6 +32,7 @@ class LinkNetwork final : public protocol::SourceNetwork {
     absl::StatusOr<std::vector<Address>> bootstrap;
     peers::PeerFetches::Address next;                 // of the request that is being sent
     std::unique_ptr<peers::PeerFetches> connections;  // null if the file is unusable
+    std::set<BrokerId> brokers;                       // that were asked
     size_t requests = 0;                              // that are out
     bool used = true, failed = false;                 // since the last sweep
   };

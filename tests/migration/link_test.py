@@ -43,6 +43,11 @@ def offset_of(site, group, topic):
     return site.synod("get", f"/consumers/{group}/offsets/{topic}/0", code=None).strip()
 
 
+def linked_znode(site):
+    """Of its only linked topic."""
+    return "/synod/linked_topics/" + site.synod("ls", "/synod/linked_topics").strip()
+
+
 def test_failover_and_return(sites):
     east, west = sites
     east.create("orders")
@@ -68,7 +73,8 @@ def test_failover_and_return(sites):
         east.kill_broker(broker)
     east.kill(1)
     west.up()
-    west.wait_healthy("east", 1)
+    wait(lambda: ("", "unreachable") in west.faults("east"), "the loss of the source is reported")
+    assert len(west.records("orders")) == 10
     assert "Nothing was changed" in west.synod("link", "failover", "east")
     began = time.monotonic()
     west.synod("link", "failover", "east", "--execute")
@@ -89,6 +95,7 @@ def test_failover_and_return(sites):
     east.synod("link", "rewind", "west", *from_west, "--execute")
     wait_for_copy(west, east, "orders")
     assert offset_of(east, "billing", "orders") == "10"
+    wait(lambda: "rewind_offset" not in east.synod("get", linked_znode(east)), "the permit is used up")
     wait(lambda: "orders-0-truncated" in east.synod("topic", "quarantine"), "the cut records are kept")
 
     east.wait_healthy("west", 1)
@@ -103,6 +110,7 @@ def test_failover_and_return(sites):
     from_east = west.source_file("east", east.bootstrap())
     west.synod("link", "create", "east", "--topics", ".*", "--attach", *from_east)
     wait_for_copy(east, west, "orders")
+    wait(lambda: "unconfirmed" not in west.synod("get", linked_znode(west)), "the attached log is confirmed")
     west.synod("link", "promote", "east", *from_east, "--settle", "200ms", "--execute")
     west.produce("orders", ["west-again"])
 
@@ -116,7 +124,7 @@ def test_a_promotion_can_be_interrupted_undone_and_resumed(sites):
     assert "no links" in west.synod("link", "list")
     assert "'.*' matches all" in west.synod("link", "create", "east", "--topics", "*", *source, code=2)
     assert "this cluster" in east.synod("link", "create", "east", "--topics", "t", *source, code=1)
-    west.synod("link", "create", "east", "--topics", "t", "--throttle", "1K", *source)
+    west.synod("link", "create", "east", "--topics", "t.*", "--throttle", "1K", *source)
     west.synod("link", "alter", "east", "--throttle", "none")
     west.wait_healthy("east", 2)
     promote = ["link", "promote", "east", *source, "--execute", "--settle"]
@@ -134,6 +142,19 @@ def test_a_promotion_can_be_interrupted_undone_and_resumed(sites):
     assert "No topic is left" in west.synod(*promote, "200ms")
     assert west.records("t") == east.records("t")
     assert "both clusters" in west.synod("link", "unfence", "east", *source, code=1)
+
+    west.synod("link", "create", "rights", "--topics", "none", "--acls", "--force", *source)
+    assert "would copy the fence" in west.synod("link", "delete", "east", code=1)
+    west.synod("link", "delete", "rights")
+    east.create("t-late")
+    east.produce("t-late", ["left behind"])
+    wait(lambda: west.faults("east") == {("t-late", "stranded records")}, "C7: a later topic is reported")
+
+    # A restore of the ensemble undoes the promotion. The retired source must not delete what was written since.
+    west.produce("t", ["only-west"], "-p", "0")
+    znode = linked_znode(west)
+    west.synod("set", znode, json.dumps(json.loads(west.synod("get", znode)) | {"promoted": False, "partitions": []}))
+    wait(lambda: "unconfirmed" in west.synod("get", znode), "C3: the source's settings are no longer copied")
 
 
 def test_c9_a_fault_stops_only_its_own_partitions(sites):

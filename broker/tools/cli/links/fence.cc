@@ -34,6 +34,17 @@ absl::StatusOr<int16_t> SetReadOnly(BrokerConnections& brokers, const std::vecto
 
 }  // namespace
 
+KafkaAcl FenceAclOf(std::optional<std::string> topic) {
+  const broker::access::AclEntry deny = broker::cluster::FenceAcl();
+  return {broker::access::ResourceType::kTopic,
+          broker::access::PatternType::kLiteral,
+          std::move(topic),
+          deny.principal,
+          deny.host,
+          deny.operation,
+          deny.permission};
+}
+
 absl::StatusOr<SourceFence> SourceFence::Choose(BrokerConnections* source, std::vector<std::string> topics) {
   SYNOD_ASSIGN_OR_RETURN(const int16_t error, SetReadOnly(*source, {topics.front()}, true, /*validate_only=*/true));
   if (error != 0) {
@@ -108,13 +119,9 @@ absl::Status SourceFence::Set(bool fenced) const {
       return absl::PermissionDeniedError("cannot remove synod.read.only from topic " + *left.begin() +
                                          "; this needs AlterConfigs, and topics that the source still has");
   }
-  const broker::access::AclEntry deny = broker::cluster::FenceAcl();
   std::vector<KafkaAcl> acls;
   acls.reserve(topics_.size());
-  for (const std::string& topic : topics_) {
-    acls.push_back({broker::access::ResourceType::kTopic, broker::access::PatternType::kLiteral, topic, deny.principal,
-                    deny.host, deny.operation, deny.permission});
-  }
+  for (const std::string& topic : topics_) acls.push_back(FenceAclOf(topic));
   absl::Status status;
   (fenced ? CreateKafkaAcls : DeleteKafkaAcls)(*source_, acls, &status);
   return status;

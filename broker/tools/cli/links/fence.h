@@ -1,14 +1,19 @@
 // Stops the producers at a link's source, and lets their open transactions end.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "broker/tools/cli/broker_connections.h"
+#include "broker/tools/cli/kafka_acls.h"
 
 namespace synod::cli {
+
+// Without a topic, the filter for all such ACLs.
+KafkaAcl FenceAclOf(std::optional<std::string> topic);
 
 // The setting synod.read.only at a Synod cluster, or else an ACL that denies Write to everybody.
 class SourceFence {

@@ -113,9 +113,23 @@ absl::Status AlterLink(LinkCommand& command) {
   return absl::OkStatus();
 }
 
+// Only a link's znodes keep its fences from being copied.
+absl::Status CheckFencesStayHidden(LinkStore& store, const StoredLink& link) {
+  if (std::ranges::none_of(link.topics, [](const auto& entry) { return entry.second.fenced; })) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const auto links, store.ReadAll());
+  for (const auto& [name, other] : links) {
+    if (name != link.name && other.link.acls && !other.link.ended &&
+        other.link.source_cluster == link.link.source_cluster)
+      return absl::FailedPreconditionError(
+          absl::StrCat("link ", name, " copies the source's ACLs, and would copy the fence; promote it first"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status DeleteLink(LinkCommand& command) {
   const auto read_unused = [&command]() -> absl::StatusOr<StoredLink> {
     SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
+    SYNOD_RETURN_IF_ERROR(CheckFencesStayHidden(command.store, link));
     if (link.Following().empty()) return link;
     return absl::FailedPreconditionError("these topics still follow the link: " + SomeNames(link.Following()) +
                                          "; use `synod link promote` or `failover` first");

@@ -7,6 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/topic_settings.h"
+#include "broker/tools/cli/kafka_acls.h"
 #include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/fence.h"
@@ -40,6 +41,18 @@ absl::Status CheckProducerIds(LinkCommand& command, const std::vector<TopicParti
   return absl::OkStatus();
 }
 
+// It is a fence that the link does not know as its own. Without the right to list ACLs, nothing is said.
+void WarnOfCopiedFences(LinkCommand& command, const std::vector<std::string>& topics) {
+  const auto acls = ListKafkaAcls(*command.local, FenceAclOf(std::nullopt));
+  std::vector<std::string> fenced;
+  for (const KafkaAcl& acl : acls.value_or(std::vector<KafkaAcl>())) {
+    if (std::ranges::binary_search(topics, *acl.name)) fenced.push_back(*acl.name);
+  }
+  if (fenced.empty()) return;
+  command.Say("warning", "an ACL here denies Write to User:* on " + SomeNames(fenced) +
+                             "; remove it with `synod acl`, and also at the source while a link copies its ACLs");
+}
+
 absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends) {
   const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
     topic->promoted = true;
@@ -60,6 +73,7 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
                                              [whole](cluster::Link* link) { link->ended |= whole; }));
   command.Say("done",
               topics.empty() ? "No topic is left to promote." : "Now writable here: " + SomeNames(topics) + ".");
+  WarnOfCopiedFences(command, topics);
   return absl::OkStatus();
 }
 
@@ -105,10 +119,14 @@ class Promotion {
       if (topic == link_.topics.end() || !at_source.contains(name) ||
           topic->second.IsReplacedBy(IdOfTopic(at_source.at(name))))
         return absl::FailedPreconditionError("topic " + name + " was deleted; use `synod link failover` for it");
+      // Otherwise nothing would be compared.
+      if (at_source.at(name).partitions.size() < std::max<size_t>(PartitionsOfTopics(local_, {name}).size(), 1))
+        return absl::UnavailableError("the source does not list all partitions of topic " + name);
       if (std::ranges::any_of(topic->second.partitions,
                               [](const auto& entry) { return entry.second.unconfirmed || entry.second.stale; }))
         return absl::FailedPreconditionError("topic " + name +
-                                             " is not known to be an exact copy; see `synod link describe`");
+                                             " is not known to be an exact copy; see `synod link describe`. After "
+                                             "--attach, the brokers need a few seconds to compare it");
     }
     if (!o_.topics.empty() || link_.link.ended) return absl::OkStatus();
     const cluster::LinkSelection selection(link_.link);

@@ -93,6 +93,9 @@ absl::Status RewindLink(LinkCommand& command) {
                                     .rewind_epoch = cut->second.end.epoch,
                                     .rewind_offset = cut->second.offset};
     }
+    if (topic->epoch_floor > cluster::kSourceEpochMax)
+      return absl::FailedPreconditionError("topic " + topic->name +
+                                           " has used up its leader epochs; use `synod link failover` for it");
     topic->epoch_floor = topic->epoch_floor + cluster::kLinkEpochGap;
     return absl::OkStatus();
   };

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <asio/ip/tcp.hpp>
 #include <asio/read.hpp>
@@ -11,6 +12,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "broker/model/receive_buffer.h"
 #include "broker/protocol/headers.h"
 #include "tests/support/fake_name_server.h"
@@ -110,6 +112,31 @@ class PeerFetchesTest : public ::testing::Test {
         return id == BrokerId(2) ? std::optional(PeerFetches::Address{"127.0.0.1", door_.port()}) : std::nullopt;
       }};
 };
+
+TEST_F(PeerFetchesTest, C9AnotherClusterSendsTwoLargeResponsesAtATime) {
+  fetches_.SetForeign("the source");
+  std::vector<std::shared_ptr<Result>> results;
+  const auto failed = [&] { return std::ranges::count_if(results, [](const auto& result) { return result->done; }); };
+  for (size_t i = 0; i < 3; ++i) {
+    results.push_back(Fetch());
+    RunUntil([&] { return Asked(i); });
+  }
+  const std::array<char, 4> size = {1, 0, 0, 0};  // 16 MiB
+  for (const auto& visit : door_.visits) asio::write(visit->socket, asio::buffer(size));
+  RunUntil([&] { return failed() == 1; });
+  for (const auto& visit : door_.visits) visit->socket.close();
+  RunUntil([&] { return failed() == 3; });
+  const auto refused = [](const auto& result) { return absl::StrContains(result->status.message(), "no room"); };
+  EXPECT_EQ(std::ranges::count_if(results, refused), 1);
+
+  const auto later = Fetch();
+  RunUntil([&] { return Asked(3); });
+  const std::string large(13 << 20, 'x');
+  std::thread writer([&] { door_.Answer(door_.visits[3], Response(large)); });
+  for (int turns = 0; !later->done && turns < 100'000; ++turns) loop_.RunOneTurn(absl::Milliseconds(100));
+  writer.join();
+  EXPECT_EQ(later->records.size(), large.size());
+}
 
 TEST_F(PeerFetchesTest, BringsRequestAndAnswer) {
   auto result = Fetch();
