@@ -58,7 +58,7 @@ class Load:
     def _run(self, driver):
         producer = None
         for n in itertools.takewhile(lambda _: not self._stopped.wait(0.05), itertools.count()):
-            options = {"codec": drivers.CODECS[n % 5], "acks": -1, "idempotent": True}
+            options = {"codec": drivers.CODECS[n % 5], "acks": "all", "idempotent": True}
             orders = [{"key": f"k{i}", "value": f"order-{n}-{i}", "headers": {"trace": str(n)}} for i in range(20)]
             rows = [{"key": f"k{(n + i) % 9}", "value": f"row-{n}" if i else None, "headers": {}} for i in range(3)]
             try:
@@ -143,8 +143,10 @@ def create_link(kafka, site, trust_store):
 
 
 def compare(kafka, site, load):
-    for topic, isolation in itertools.product(("orders", "payments", "trimmed"), ("read_uncommitted", "read_committed")):
+    for topic, isolation in itertools.product(("orders", "payments"), ("read_uncommitted", "read_committed")):
         assert site.records(topic, isolation) == kafka.records(topic, isolation), topic
+    # Kafka stores a start offset once a minute, so deleted records can return when it is killed.
+    assert site.records("trimmed") == {place: record for place, record in kafka.records("trimmed").items() if (0, 3) <= place < (1, 0)}
     assert set(load.orders) <= {record[1] for record in site.records("orders").values()}
     payments = [record[1] for record in site.records("payments", "read_committed").values()]
     assert all(payments.count(value) == 2 for value in load.payments)
@@ -187,7 +189,7 @@ def test_move_from_kafka(tmp_path):
         compare(kafka, site, load)
 
         assert acls_at(int(site.broker_host(1).split(":")[1])) == {acl for acl in ACLS if acl[0] != CLUSTER}, "and not the fence"
-        login = ("security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=app", f"sasl.password={PASSWORD}",
+        login = ("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=app", f"sasl.password={PASSWORD}",
                  f"ssl.ca.location={tmp_path}/tls/ca.pem", "ssl.endpoint.identification.algorithm=none")
         with pytest.raises(drivers.Refused, match="authorization failed"):
             drivers.Kcat(kafka.bootstrap(26020)).run(["-P", "-t", "orders", *(f"-X{each}" for each in login)], "fenced\n")

@@ -15,6 +15,7 @@ KAFKA = "4.4.0"
 PATIENCE = 120
 PASSWORD = "Tr0ub4dor-link"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
+PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 
 
 def kafka_class_path(version=KAFKA):
@@ -102,8 +103,10 @@ class KafkaSite(Cluster):
             security = key_store and {
                 "listeners": f"{listeners},SASL_SSL://127.0.0.1:{26020 + number}", "ssl.keystore.type": "PEM",
                 "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
-                "ssl.keystore.location": key_store, "sasl.enabled.mechanisms": "SCRAM-SHA-512", "super.users": "User:ANONYMOUS",
+                "ssl.keystore.location": key_store, "sasl.enabled.mechanisms": "SCRAM-SHA-512,PLAIN", "super.users": "User:ANONYMOUS",
                 "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": f"{SCRAM} required;",
+                # Kafka 4 refuses the SCRAM nonce of Debian's librdkafka.
+                "listener.name.sasl_ssl.plain.sasl.jaas.config": f'{PLAIN} required user_app="{PASSWORD}";',
                 "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
             write_config(f"{node.directory}/server.properties", {
                 "process.roles": "broker,controller", "node.id": number, "log.dirs": f"{node.directory}/data", "listeners": listeners,
@@ -115,9 +118,9 @@ class KafkaSite(Cluster):
                 **(security or {})})
 
     def __enter__(self):
-        users = [f"--add-scram=SCRAM-SHA-512=[name={user},password={PASSWORD}]" for user in ("link", "app")]
+        user = f"--add-scram=SCRAM-SHA-512=[name=link,password={PASSWORD}]"
         for node in self.nodes.values():
-            node.launch([*self._java, "kafka.tools.StorageTool", "format", "--cluster-id=MkU3OEVBNTcwNTJENDM2Qg", *users,
+            node.launch([*self._java, "kafka.tools.StorageTool", "format", "--cluster-id=MkU3OEVBNTcwNTJENDM2Qg", user,
                          "--config", f"{node.directory}/server.properties"])
         for number, node in self.nodes.items():
             equal(node.process.wait(), 0, node.log())
