@@ -9,7 +9,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <interop.build>${project.basedir}/target</interop.build>
-    <spark.version>4.0.1</spark.version>
+    <spark.version>4.3.0</spark.version>
   </properties>
   <dependencies>
     <dependency>
