@@ -95,8 +95,9 @@ std::vector<std::shared_ptr<Wire>> BrokerNetwork::WiresOf(NodeNumber node) {
 void BrokerNetwork::End(NodeNumber node, bool silently) {
   listeners_.erase(node);
   for (const auto& wire : WiresOf(node)) {
-    const int end = wire->ends_[0].node == node ? 0 : 1;
-    silently ? wire->Drop(end) : wire->Close(end);
+    for (const int end : {0, 1}) {  // a broker may have called itself
+      if (wire->ends_[end].node == node) silently ? wire->Drop(end) : wire->Close(end);
+    }
     wire->accepted_ = true;
   }
 }
