@@ -89,7 +89,7 @@ class SynodSite(Brokers, Cluster):
             raise AssertionError(self.synod("link", "describe", link)) from error
 
     def pids(self):
-        return [int(file.read_text()) for file in Path(self.data).glob("*/pid")]
+        return [int(file.read_text().split()[0]) for file in Path(self.data).glob("*/pid")]
 
 
 class KafkaSite(Cluster):
