@@ -1,6 +1,6 @@
 # Operators' procedures against real processes: membership changes, backups, restores and the runbooks.
 set(with_brokers broker_recovery disks drain helm helm_tls membership_sessions monitoring outdated_disk pauses runbooks)
-set(monitoring_options INPUTS scripts/packaging/monitoring docs/groups.md docs/monitoring.md docs/runbooks.md docs/troubleshooting.md)
+set(monitoring_options INPUTS scripts/packaging/monitoring docs/groups.md docs/links.md docs/monitoring.md docs/runbooks.md docs/troubleshooting.md)
 set(pauses_options SHARE SYNOD_PAUSES=3 INPUTS tests/console/transactional.py tests/migration/proxy.py)
 set(runbooks_options LABELS root INPUTS docs/runbooks.md scripts/packaging/config tests/console/transactional.py)
 set(disks_options LABELS root PROGRAMS kafka_driver SHARE SYNOD_DISK_RECORDS=10 INPUTS broker/protocol/messages.txt tests/interop/kafka/tools)
