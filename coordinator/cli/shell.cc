@@ -36,6 +36,7 @@ constexpr char kHelp[] =
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
     "group list|describe|reset-offsets|delete   transaction list|describe|abort   broker list|drain   health\n"
+    "link create|list|describe|alter|promote|failover|rewind|unfence|delete\n"
     "user add|passwd|delete|list|describe|quota   topic acl add|remove|list\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N|TIME] [--group GROUP] "
     "[--until-end]\n"

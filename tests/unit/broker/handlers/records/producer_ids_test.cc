@@ -16,8 +16,10 @@ class ProducerIdsTest : public ::testing::Test {
   ProducerIdsTest() {
     for (int32_t id : {1, 2}) {
       auto& process = cluster_.at(id);
-      ids_.push_back(std::make_unique<ProducerIds>(DataParts{
-          .options = process.options.get(), .store = process.store.get(), .replicas = process.replicas.get()}));
+      ids_.push_back(std::make_unique<ProducerIds>(DataParts{.options = process.options.get(),
+                                                             .image = &process.image,
+                                                             .store = process.store.get(),
+                                                             .replicas = process.replicas.get()}));
     }
   }
   std::shared_ptr<protocol::InitProducerIdResponse> Begin(size_t broker,
