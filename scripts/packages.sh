@@ -16,6 +16,8 @@ build=(
   libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev libjemalloc-dev
   # SASL, Kerberos, tokens
   libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
+  # the listings of S3
+  libexpat1-dev
   # the console's pages
   esbuild
 )

@@ -51,7 +51,7 @@ endfunction()
 # Options of synod_test and synod_script_test:
 #   LABELS       Every suite runs in release. lifetimes, tsan: CI also runs it with the address or the thread sanitizer. asan: `--asan`
 #                does. asan_long, tsan_long: only `--long`.
-#                full: `--quick` excludes it. root, helm, static: it needs root or Helm, or is a static check; it is left to CI.
+#                full: `--quick` excludes it. root, helm, static: it needs root, or Helm or Garage, or is a static check; it is left to CI.
 #                always: in release it is never remembered. disk: a script whose data must be on a disk, not in a tmpfs.
 #   PROGRAMS     the targets that it starts or loads. Its SYNOD_BIN_DIR holds no others.
 #   ENSEMBLE_ONLY  its synod-coordinator and synod are linked without broker/tools, so a change to the broker does not run it again.

@@ -35,6 +35,7 @@ constexpr char kHelp[] =
     "top [--by ORDER] [--once]           session list            session show|expire ID\n"
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
+    "topic undelete|backup|restore\n"
     "group list|describe|reset-offsets|delete   transaction list|describe|abort   broker list|drain   health\n"
     "link create|list|describe|alter|promote|failover|rewind|unfence|delete\n"
     "user add|passwd|delete|list|describe|quota   topic acl add|remove|list\n"

@@ -27,6 +27,7 @@ set_target_properties(PkgConfig::KERBEROS PROPERTIES INTERFACE_INCLUDE_DIRECTORI
   INTERFACE_COMPILE_OPTIONS "$CACHE{KERBEROS_CFLAGS_OTHER}")
 pkg_check_modules(GSASL REQUIRED IMPORTED_TARGET libgsasl)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.85)
+pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 
 # The servers' allocator (coordinator/runtime/program/allocator.cc). A sanitizer brings its own.
 add_library(synod_allocator INTERFACE)

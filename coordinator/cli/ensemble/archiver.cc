@@ -35,7 +35,8 @@ absl::Status Archiver::Run() {
   if (!archive_.damage().ok())
     Report(absl::DataLossError(absl::StrCat(archive_.damage().message(), "; starting a new chain with a new backup")));
   while (true) {
-    const absl::Status status = Step();
+    absl::Status status = Step();
+    if (status.ok()) status = UploadIfDue();
     if (interrupts_.interrupted()) return absl::OkStatus();
     SYNOD_RETURN_IF_ERROR(status);
   }
@@ -58,6 +59,16 @@ absl::Status Archiver::Step() {
   return absl::OkStatus();
 }
 
+absl::Status Archiver::UploadIfDue() {
+  if (!uploads_ || !archive_.position() || client::MonotonicNow() < next_upload_) return absl::OkStatus();
+  absl::Status status = uploads_->upload();
+  next_upload_ = client::MonotonicNow() + uploads_->every;
+  if (status.ok()) uploaded_ms_ = archive_.position()->time_ms;
+  if (!absl::IsUnavailable(status)) return status;
+  Report(absl::UnavailableError(absl::StrCat("cannot upload the archive, retrying: ", status.message())));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<v1::ReadLogReply> Archiver::Read(const std::string& server, bool confirm) {
   const backup::LogPosition& position = *archive_.position();
   v1::ReadLogRequest request;
@@ -66,7 +77,7 @@ absl::StatusOr<v1::ReadLogReply> Archiver::Read(const std::string& server, bool 
   request.set_last_index(position.last.index.value());
   request.set_last_term(position.last.term.value());
   request.set_last_checksum(position.payload_checksum);
-  request.set_archived_ms(position.time_ms);
+  request.set_archived_ms(uploads_ ? uploaded_ms_ : position.time_ms);
   request.set_confirm(confirm);
   SYNOD_ASSIGN_OR_RETURN(v1::ReadLogReply reply, client_.ReadLog(server, std::move(request)));
   for (const v1::ArchivedEntry& entry : reply.entries()) {
@@ -143,7 +154,10 @@ absl::Status Archiver::TakeBackup(bool new_chain, EnsembleId ensemble) {
     return absl::OkStatus();
   }
   archive_.OnBackup(taken->header, new_chain);
-  PrintBackup(env_, path, *taken);
+  next_upload_ = absl::ZeroDuration();
+  SYNOD_RETURN_IF_ERROR(UploadIfDue());
+  if (!uploads_ || uploaded_ms_ == archive_.position()->time_ms)
+    PrintBackup(env_, uploads_ ? uploads_->bucket : path, *taken);
   next_backup_ = client::MonotonicNow() + backup_every_;
   server_ = taken->server;  // it has retained the log
   reported_ = absl::OkStatus();

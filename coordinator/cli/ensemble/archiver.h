@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -18,12 +19,21 @@ class Archiver {
   Archiver(Environment* env, BackupClient* client, backup::ArchiveWriter* archive, Interrupts* interrupts, uint64_t id,
            absl::Duration backup_every);
 
+  // `upload` copies the archive to `bucket`. Its errors end the archiver, except Unavailable.
+  struct Uploads {
+    std::string bucket;
+    absl::Duration every;
+    std::function<absl::Status()> upload;
+  };
+  void UploadTo(Uploads uploads) { uploads_ = std::move(uploads); }
+
   // Returns OK after a signal. An error: the directory cannot be written, or every server rejects the credentials.
   absl::Status Run();
 
  private:
   // These return the errors that end the archiver.
   absl::Status Step();
+  absl::Status UploadIfDue();
   absl::Status FindServer();
   absl::Status TakeBackup(bool new_chain, EnsembleId ensemble);
   absl::Status Store(const v1::ReadLogReply& reply);
@@ -43,6 +53,9 @@ class Archiver {
   absl::Duration last_stored_;
   std::optional<absl::Duration> other_ensemble_since_;
   absl::Status reported_;
+  std::optional<Uploads> uploads_;
+  absl::Duration next_upload_;
+  int64_t uploaded_ms_ = 0;  // the bucket has the archive up to this time
 };
 
 }  // namespace synod::cli

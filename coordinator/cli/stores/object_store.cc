@@ -1,0 +1,72 @@
+#include "coordinator/cli/stores/object_store.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/stores/s3_store.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/server/backup/private_file.h"
+
+namespace synod::stores {
+namespace {
+
+class DirectoryStore final : public ObjectStore {
+ public:
+  explicit DirectoryStore(std::string root) : root_(root.ends_with('/') ? std::move(root) : root + "/") {}
+
+  absl::Status Put(const std::string& name, std::string_view bytes) override {
+    SYNOD_RETURN_IF_ERROR(fs_.CreateDirectories(storage::DirectoryOf(Where(name))));
+    SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(&fs_, Where(name)));
+    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, bytes));
+    return created->Commit();
+  }
+
+  absl::StatusOr<std::string> Get(const std::string& name, size_t tail) override {
+    SYNOD_ASSIGN_OR_RETURN(const auto file, fs_.Open(Where(name), storage::OpenMode::kRead));
+    SYNOD_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+    if (size > kObjectBytesMax) return absl::DataLossError(Where(name) + " is larger than any object of a backup");
+    std::string bytes(tail == 0 ? size : std::min<uint64_t>(tail, size), '\0');
+    SYNOD_ASSIGN_OR_RETURN(const size_t read, file->Read(size - bytes.size(), bytes.size(), bytes.data()));
+    bytes.resize(read);
+    return bytes;
+  }
+
+  absl::Status List(const std::string& folder, absl::FunctionRef<absl::Status(const std::string&)> visit) override {
+    const absl::StatusOr<std::vector<std::string>> entries = fs_.List(Where(folder));
+    if (!entries.ok()) return absl::IsNotFound(entries.status()) ? absl::OkStatus() : entries.status();
+    for (const std::string& entry : *entries) {
+      const std::string name = folder + entry;
+      SYNOD_RETURN_IF_ERROR(fs_.IsDirectory(Where(name)) ? List(name + "/", visit) : visit(name));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Delete(const std::string& name) override {
+    absl::Status status = fs_.Remove(Where(name));
+    if (status.ok()) status = fs_.SyncDirectory(storage::DirectoryOf(Where(name)));
+    for (std::string folder = storage::DirectoryOf(name); folder != "." && fs_.RemoveDirectory(Where(folder)).ok();)
+      folder = storage::DirectoryOf(folder);
+    return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  }
+
+  std::string Where(const std::string& name) const override { return root_ + name; }
+
+ private:
+  const std::string root_;
+  storage::PosixFileSystem fs_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const std::string& location, const std::string& config_file,
+                                                       std::function<bool()> cancelled) {
+  if (IsBucketUrl(location)) return OpenS3Store(location, config_file, std::move(cancelled));
+  if (location.empty() || location == "-" || location.find(":/") != std::string::npos)
+    return absl::InvalidArgumentError(absl::StrCat("'", location, "' is neither a directory nor s3://BUCKET/PREFIX"));
+  return std::make_unique<DirectoryStore>(location);
+}
+
+}  // namespace synod::stores
