@@ -241,6 +241,7 @@ void ClusterImage::Parts::TakeTombstone(const ZnodeChange& change, const std::st
   TopicId id;
   if (!TopicId::Parse(id_text, &id)) return;
   SetOrErase(&tombstones, id, ValueOf(change, DecodeTombstone(change.data.value_or(""))));
+  if (tombstones.contains(id)) tombstones[id].version = change.version;
   if (tombstones.contains(id)) std::erase_if(vanished, [&id](const auto& topic) { return topic.second == id; });
   delta->quarantine = true;
 }

@@ -146,10 +146,24 @@ struct ControllerInfo {
   bool operator==(const ControllerInfo&) const = default;
 };
 
+// A deleted topic whose replicas the brokers still keep (B30).
+struct KeptTopic {
+  int64_t until_ms = 0;
+  int32_t partitions = 0;
+  int32_t replicas = 0;                            // of all partitions together
+  std::map<std::string, std::string> config = {};  // its own settings
+  // Set by `synod topic undelete`: the brokers give the replicas this id and name.
+  TopicId new_id = {};
+  std::string new_name = {};
+  bool operator==(const KeptTopic&) const = default;
+};
+
 // /synod/deleted_topics/TOPIC_ID: the topic was deleted on purpose, so brokers may erase its records (B9).
 struct Tombstone {
   std::string topic;
   int64_t deleted_ms = 0;
+  std::optional<KeptTopic> kept = {};
+  int32_t version = 0;  // of the znode
   bool operator==(const Tombstone&) const = default;
 };
 
@@ -250,6 +264,10 @@ class ClusterImage {
   const std::map<TopicId, Tombstone>& tombstones() const;
   // The topic id has a tombstone and is not in use.
   bool deleted(const TopicId& id) const;
+  // Null unless it is deleted, and its replicas are to be kept.
+  const KeptTopic* kept(const TopicId& id) const {
+    return deleted(id) && tombstones().at(id).kept.has_value() ? &*tombstones().at(id).kept : nullptr;
+  }
   const QuarantineReports& quarantine_reports() const;
   // A topic of this name disappeared without a tombstone, as this image saw or a broker reports.
   bool quarantined(const std::string& topic) const;

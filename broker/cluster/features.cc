@@ -30,7 +30,8 @@ bool AllReplicasAreKnown(const ClusterImage& image) {
 Features SupportedFeatures(const std::vector<std::string>& held_back) {
   Features features = {std::string(kPurgedOffsetFeature),   std::string(kTransactionsFeature),
                        std::string(kConsumerGroupsFeature), std::string(kLogDirsFeature),
-                       std::string(kLogComparisonFeature),  std::string(kTopicLinksFeature)};
+                       std::string(kLogComparisonFeature),  std::string(kTopicLinksFeature),
+                       std::string(kUndeleteFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

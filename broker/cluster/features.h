@@ -22,6 +22,8 @@ inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
 // Topics may follow those of another cluster (C1).
 inline constexpr std::string_view kTopicLinksFeature = "topic.links";
+// The replicas of a deleted topic are kept for a while (B30).
+inline constexpr std::string_view kUndeleteFeature = "topic.undelete";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

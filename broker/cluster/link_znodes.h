@@ -13,6 +13,8 @@ namespace synod::broker::cluster {
 
 // A linked partition's own leader epoch stays about this far above the source's (C2).
 inline constexpr int32_t kLinkEpochGap = 1000;
+// TransactionTable takes markers for committed if over 1,024 others follow, and two appends can be unreplicated.
+inline constexpr int kMarkersPerAppend = 500;
 // No real source exceeds these, and they leave room to count on.
 inline constexpr LeaderEpoch kSourceEpochMax{3 << 29};
 inline constexpr int64_t kSourceOffsetMax = int64_t{1} << 62;
@@ -40,6 +42,8 @@ struct LinkedPartition {
   bool operator==(const LinkedPartition&) const = default;
 };
 
+// Without a link, it is a topic that `synod topic restore` fills. Then `since_ms` is the time of the restore point, and
+// `source_id` names what is restored from it.
 struct LinkedTopic {
   std::string link;
   std::string name;
@@ -51,6 +55,12 @@ struct LinkedTopic {
   std::map<int32_t, LinkedPartition> partitions;
   int32_t version = -1;  // of the znode
 
+  bool restoring() const { return link.empty() && since_ms > 0; }
+  // Why a change is refused; `remedy` is for a topic that has a link.
+  std::string Refusal(const std::string& remedy) const {
+    return restoring() ? "the topic is being restored; finish `synod topic restore` first"
+                       : "the topic follows link " + link + "; " + remedy;
+  }
   LinkedPartition partition(int32_t index) const {
     return partitions.contains(index) ? partitions.at(index) : LinkedPartition();
   }

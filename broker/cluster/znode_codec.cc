@@ -351,18 +351,6 @@ absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data) {
   return broker;
 }
 
-std::string EncodeTombstone(const Tombstone& tombstone) {
-  return Text({{"version", 1}, {"topic", tombstone.topic}, {"deleted_ms", tombstone.deleted_ms}});
-}
-
-absl::StatusOr<Tombstone> DecodeTombstone(std::string_view data) {
-  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  Tombstone tombstone;
-  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic", &tombstone.topic));
-  SYNOD_RETURN_IF_ERROR(ReadNumber(json, "deleted_ms", &tombstone.deleted_ms));
-  return tombstone;
-}
-
 std::string EncodeQuarantineReport(const QuarantineReport& report) {
   Json partitions = Json::array();
   for (const auto& [index, log] : report.partitions)

@@ -4,7 +4,10 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
+#include "broker/cluster/stored_config.h"
+#include "broker/cluster/topic_setting_table.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -19,7 +22,7 @@ namespace {
 // The ensemble deletes at most 5,000 nodes in one transaction (client::DeleteTreeOptions).
 constexpr size_t kMaxNodes = 4500;
 constexpr size_t kMaxWrites = 600;  // a delete-tree is up to six operations of the 5,000 that a multi may have
-constexpr absl::Duration kTombstoneCheckInterval = absl::Hours(1);
+constexpr size_t kKeptSettingBytesMax = 100;  // only lists of throttled replicas need more
 
 size_t NodesOf(const cluster::TopicInfo& topic) { return 2 * topic.partitions.size() + 3; }  // with its settings
 
@@ -31,6 +34,24 @@ LeaderEpoch FloorAbove(const cluster::TopicInfo& topic, const cluster::ClusterIm
     if (partition.state.has_value()) above = std::max(above, partition.state->leader_epoch + 2);
   }
   return above;
+}
+
+cluster::KeptTopic KeptTopicOf(const std::string& name, const cluster::ClusterImage& image, int64_t until_ms) {
+  const std::vector<cluster::PartitionInfo>& partitions = image.topic(name)->partitions;
+  cluster::KeptTopic kept{until_ms, static_cast<int32_t>(partitions.size())};
+  for (const cluster::PartitionInfo& partition : partitions)
+    kept.replicas += static_cast<int32_t>(partition.replicas.size() - partition.adding.size());
+  for (const auto& [key, value] : cluster::FromStoredConfig(image.topic_config(name))) {
+    if (cluster::FindTopicSetting(key) != nullptr && !key.ends_with(".throttled.replicas") &&
+        value.size() <= kKeptSettingBytesMax)
+      kept.config[key] = value;
+  }
+  return kept;
+}
+
+// Until then some brokers may not have given their replicas the new id.
+bool IsBeingUndeleted(const cluster::KeptTopic& kept, const cluster::ClusterImage& image) {
+  return !kept.new_id.empty() && image.topic(kept.new_id, nullptr) == nullptr && !image.deleted(kept.new_id);
 }
 
 }  // namespace
@@ -63,7 +84,7 @@ void TopicDeletion::OnImage() {
 }
 
 bool TopicDeletion::Add(const std::string& name, Batch* batch) const {
-  if (batch->writes.size() + 4 > kMaxWrites) return false;
+  if (batch->writes.size() + 4 > kMaxWrites || batch->bytes > cluster::Store::kMaxBytes / 2) return false;
   const cluster::TopicInfo* topic = image_->topic(name);
   if (topic == nullptr || !options_->delete_topics) {
     batch->writes.push_back(Write::Delete(cluster::DeleteTopicPath(name)));
@@ -97,8 +118,12 @@ void TopicDeletion::AddPart(const std::string& name, const cluster::TopicInfo& t
 void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo& topic, Batch* batch) const {
   // It fails if the mark is gone, so that a topic created again meanwhile is safe.
   batch->writes.push_back(Write::Delete(cluster::DeleteTopicPath(name)));
-  batch->writes.push_back(
-      Write::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone({name, clock_->WallMillis()})));
+  cluster::Tombstone tombstone{name, clock_->WallMillis()};
+  const absl::Duration retention = std::min(options_->deleted_topic_retention, kTombstoneLifetime);
+  if (retention > absl::ZeroDuration() && cluster::IsInForce(*image_, cluster::kUndeleteFeature))
+    tombstone.kept = KeptTopicOf(name, *image_, tombstone.deleted_ms + absl::ToInt64Milliseconds(retention));
+  batch->writes.push_back(Write::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone(tombstone)));
+  batch->bytes += batch->writes.back().data.size();
   batch->writes.back().make_parents = true;
   batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
   batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
@@ -111,14 +136,24 @@ void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo
 void TopicDeletion::ExpireTombstones() {
   std::set<TopicId> reported;
   for (const auto& [key, report] : image_->quarantine_reports()) reported.insert(key.second);
-  const int64_t expired_ms = clock_->WallMillis() - absl::ToInt64Milliseconds(kTombstoneLifetime);
+  const int64_t now_ms = clock_->WallMillis();
+  const int64_t expired_ms = now_ms - absl::ToInt64Milliseconds(kTombstoneLifetime);
   std::vector<Write> writes;
   for (const auto& [id, tombstone] : image_->tombstones()) {
     if (writes.size() == kMaxWrites) break;
-    if (tombstone.deleted_ms < expired_ms && !reported.contains(id))
+    const std::optional<cluster::KeptTopic>& kept = tombstone.kept;
+    if (tombstone.deleted_ms < expired_ms && !reported.contains(id)) {
       writes.push_back(Write::DeleteTree(cluster::TombstonePath(id)));
+    } else if (kept.has_value() && kept->until_ms <= now_ms && !IsBeingUndeleted(*kept, *image_)) {
+      writes.push_back(Write::Set(cluster::TombstonePath(id),
+                                  cluster::EncodeTombstone({tombstone.topic, tombstone.deleted_ms}),
+                                  tombstone.version));
+    }
   }
-  const absl::Duration next = writes.size() == kMaxWrites ? absl::Seconds(1) : kTombstoneCheckInterval;
+  const absl::Duration retention = options_->deleted_topic_retention;
+  absl::Duration next = absl::Minutes(1);
+  if (retention > absl::ZeroDuration()) next = std::clamp(retention / 60, absl::Seconds(1), next);
+  if (writes.size() == kMaxWrites) next = absl::Seconds(1);
   if (!writes.empty()) mandate_->Commit(std::move(writes), [](const WriteOutcome&) {});
   mandate_->After(next, [this] { ExpireTombstones(); });
 }

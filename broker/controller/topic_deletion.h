@@ -2,7 +2,7 @@
 // ones go in several transactions, and a new controller goes on where the last one stopped. Before the first state
 // goes, /synod/epoch_floor is raised above the topic's leader epochs: a topic of the same name begins there, because
 // clients must never see an epoch go back. The transaction that removes a topic also writes its tombstone, without
-// which no broker erases its records (B9).
+// which no broker erases its records (B9). It first tells them to keep the records, until the time is over (B30).
 #pragma once
 
 #include <cstdint>
@@ -32,6 +32,7 @@ class TopicDeletion {
   struct Batch {
     std::vector<cluster::Write> writes;
     size_t nodes = 0;  // that its delete-trees remove
+    size_t bytes = 0;  // of its tombstones
     LeaderEpoch floor;
   };
   // False: the batch is full.

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/links/cursor.h"
+#include "broker/links/cursor/cursor.h"
 #include "broker/links/duty.h"
 #include "broker/replication/replicas.h"
 

@@ -127,22 +127,18 @@ bool TopicCopier::Create(const std::string& name, const Selected& selected, hand
   const SourceTopic& source = selected.topic;
   int32_t replicas = context_.link().replication_factor;
   if (replicas <= 0) replicas = static_cast<int32_t>(std::min(source.replicas, context_.image->known_brokers().size()));
-  const handlers::TopicPlan plan = handlers::PlanTopic(
+  handlers::TopicPlan plan = handlers::PlanTopic(
       context_, {name, static_cast<int32_t>(source.partitions.size()), replicas, {}, selected.settings}, budget);
   if (!plan.outcome.ok()) {
     AddFault({cluster::kLinkBlocked, plan.outcome.message}, name);
     return false;
   }
-  const cluster::LinkedTopic linked{.link = context_.name,
-                                    .name = name,
-                                    .source_id = source.id,
-                                    .epoch_floor = HighestEpoch(source) + cluster::kLinkEpochGap,
-                                    .since_ms = context_.clock->WallMillis()};
-  std::vector<cluster::Write> writes = handlers::CreationOf(plan);
-  writes.insert(writes.begin(),
-                cluster::Write::Create(cluster::LinkedTopicPath(plan.topic.id), EncodeLinkedTopic(linked)));
-  writes.front().make_parents = true;
-  Commit(name, std::move(writes));
+  plan.linked = {.link = context_.name,
+                 .name = name,
+                 .source_id = source.id,
+                 .epoch_floor = HighestEpoch(source) + cluster::kLinkEpochGap,
+                 .since_ms = context_.clock->WallMillis()};
+  Commit(name, handlers::CreationOf(plan));
   return true;
 }
 

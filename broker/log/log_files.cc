@@ -95,6 +95,21 @@ absl::Status LogFiles::Discard(const std::string& directory) {
   return absl::OkStatus();
 }
 
+absl::Status LogFiles::DiscardInto(const std::string& directory, const std::string& target) {
+  SYNOD_RETURN_IF_ERROR(file_system_->Rename(directory, target));
+  if (wal_ != nullptr) wal_->OnDeleted(directory);
+  // After an error or a power failure, the log is recovered like any other when it is opened.
+  auto sync = [files = file_system_, target] {
+    for (const std::string& name : files->List(target).value_or(std::vector<std::string>()))
+      SyncPath(files, absl::StrCat(target, "/", name)).IgnoreError();
+    const std::string parent = storage::DirectoryOf(target);
+    for (const std::string& path : {target, parent, storage::DirectoryOf(parent)})
+      files->SyncDirectory(path).IgnoreError();
+  };
+  worker_ == nullptr ? sync() : worker_->Post(std::move(sync));
+  return absl::OkStatus();
+}
+
 void LogFiles::RemoveLater(std::string path) {
   if (worker_ == nullptr) return RemoveTree(&loop_file_system_, path).IgnoreError();
   removals_.push_back(std::make_shared<Removal>());

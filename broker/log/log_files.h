@@ -81,6 +81,8 @@ class LogFiles {
   // A partition directory goes; its name is free when this returns. What a stop left of it has a name that IsDiscarded
   // knows, which is no topic's.
   absl::Status Discard(const std::string& directory);
+  // The same for one that is kept as `target`. The loop syncs nothing: the worker does that afterwards.
+  absl::Status DiscardInto(const std::string& directory, const std::string& target);
   std::string NewDiscardedPath(const std::string& parent);
   static bool IsDiscarded(std::string_view name) { return !name.empty() && name[0] == '~'; }
   // A file or a whole directory goes, soon. What cannot be removed is met again by the next start, and removed then.

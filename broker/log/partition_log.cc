@@ -111,4 +111,15 @@ absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std:
   return MetadataTopic(file_system, path);
 }
 
+absl::Status ChangeStoredTopic(storage::FileSystem* file_system, const std::string& path, const TopicId& topic_id) {
+  SYNOD_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(file_system, path, kCheckpointName));
+  if (absl::StatusOr<LogState> checkpoint = LogState::Decode(bytes); checkpoint.ok()) {
+    checkpoint->topic_id = topic_id;
+    SYNOD_RETURN_IF_ERROR(ReplaceFile(file_system, absl::StrCat(path, "/", Sv(kCheckpointName)), checkpoint->Encode(),
+                                      /*durable=*/false));
+  }
+  return ReplaceFile(file_system, absl::StrCat(path, "/", Sv(kMetadataName)), EncodeMetadata(topic_id),
+                     /*durable=*/true);
+}
+
 }  // namespace synod::broker::log

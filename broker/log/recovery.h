@@ -26,6 +26,9 @@ std::string EncodeMetadata(const TopicId& topic_id);
 // were read and name no topic.
 absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path);
 
+// Durably gives a log that is not open to another topic. After an error or a crash, call it again.
+absl::Status ChangeStoredTopic(storage::FileSystem* file_system, const std::string& path, const TopicId& topic_id);
+
 struct Recovered {
   LogState state;
   int64_t synced_offset = 0;       // known to be on the disk; what stands behind it may only be in the page cache

@@ -52,6 +52,7 @@ struct BrokerOptions {
   int32_t max_broker_partitions = 10000;
   bool auto_create_topics = true;                                 // auto.create.topics.enable
   bool delete_topics = true;                                      // delete.topic.enable
+  absl::Duration deleted_topic_retention = absl::Hours(1);        // synod.deleted.topic.retention.ms (B30)
   bool unclean_leader_election = false;                           // unclean.leader.election.enable
   bool auto_leader_rebalance = true;                              // auto.leader.rebalance.enable
   absl::Duration leader_rebalance_interval = absl::Seconds(300);  // leader.imbalance.check.interval.seconds

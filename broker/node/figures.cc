@@ -103,7 +103,9 @@ Figures Node::GetFigures() const {
   CountPartitions(&figures);
   for (const auto& directory : replicas_.directories())
     figures.partitions.truncated += static_cast<int32_t>(directory->quarantine()->truncated().size());
-  figures.partitions.quarantined = static_cast<int32_t>(replicas_.quarantined().size()) - figures.partitions.truncated;
+  const auto unlisted = [&image](const auto& entry) { return image.kept(entry.first.first) == nullptr; };
+  figures.partitions.quarantined =
+      static_cast<int32_t>(std::ranges::count_if(replicas_.quarantined(), unlisted)) - figures.partitions.truncated;
   CountGroups(&figures);
   figures.links = links_.reports();
   figures.transactions = apis_.transaction_counts();

@@ -222,7 +222,7 @@ log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
   if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
   // Producers retry after this error, so one that comes early waits for the promotion.
-  if (linked()) return {ErrorCode::kNotEnoughReplicas, "the topic follows a link; run `synod link promote` first"};
+  if (linked()) return {ErrorCode::kNotEnoughReplicas, "the topic awaits `synod link promote`, or is being restored"};
   if (log_->settings().read_only) return {ErrorCode::kNotEnoughReplicas, "the topic has synod.read.only=true"};
   return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
 }

@@ -168,7 +168,8 @@ absl::Status Quarantine::Load() {
     }
   }
   for (const auto& [key, log] : gone) Forget(key);
-  if (!contents_.empty()) SLOG_WARN("{} replicas are in {}: see `synod topic quarantine`", contents_.size(), root);
+  if (!contents_.empty())
+    SLOG_INFO("{} replicas are in {}: see `synod topic quarantine` and `synod topic undelete`", contents_.size(), root);
   return absl::OkStatus();
 }
 
@@ -234,28 +235,55 @@ absl::Status Quarantine::Restore(const TopicPartition& name, const TopicId& id) 
 
 absl::Status Quarantine::EraseDeleted() {
   std::set<TopicId> deleted;
-  for (auto entry = contents_.begin(); entry != contents_.end();) {
-    const auto& [id, name] = entry->first;
-    if (!parts_.image->deleted(id)) {
-      ++entry;
-      continue;
-    }
-    SLOG_INFO("{}: deleted from quarantine, because the topic id {} was deleted", name.ToString(), id.ToString());
-    deleted.insert(id);
-    truncated_.erase(entry->first);
-    entry = contents_.erase(entry);
-    changed_ = true;
+  for (const auto& [key, log] : contents_) {
+    if (parts_.image->deleted(key.first) && parts_.image->kept(key.first) == nullptr) deleted.insert(key.first);
   }
-  for (const TopicId& id : deleted) {
-    if (files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(parts_.log_files->Discard(FolderOf(id)));
-  }
+  for (const TopicId& id : deleted) SYNOD_RETURN_IF_ERROR(Erase(id, "the topic was deleted"));
   return absl::OkStatus();
+}
+
+absl::Status Quarantine::Erase(const TopicId& id, const char* reason) {
+  std::string topic;
+  for (auto next = contents_.lower_bound({id, {}}); next != contents_.end() && next->first.first == id;) {
+    topic = next->first.second.topic;
+    Forget(Contents::key_type(next++->first));
+  }
+  SLOG_INFO("{}: erased the replicas of topic id {} from quarantine, because {}", topic, id.ToString(), reason);
+  return files_->IsDirectory(FolderOf(id)) ? parts_.log_files->Discard(FolderOf(id)) : absl::OkStatus();
 }
 
 void Quarantine::Forget(const Contents::key_type& key) {
   contents_.erase(key);
   truncated_.erase(key);
   changed_ = true;
+}
+
+// ---- deleted topics ----
+
+absl::Status Quarantine::AddDeleted(const TopicPartition& name, const TopicId& id, std::optional<Log> summary) {
+  const std::string target = absl::StrCat(FolderOf(id), "/", name.ToString());
+  if (files_->IsDirectory(target)) return Add(name, id, summary);
+  SYNOD_RETURN_IF_ERROR(files_->CreateDirectories(root()));
+  if (!files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(files_->CreateDirectory(FolderOf(id)));
+  SYNOD_RETURN_IF_ERROR(parts_.log_files->DiscardInto(absl::StrCat(parts_.log_dir, "/", name.ToString()), target));
+  contents_[{id, name}] = summary.has_value() ? *summary : ReadSummary(name, id);
+  changed_ = true;
+  return absl::OkStatus();
+}
+
+absl::Status Quarantine::Relabel(const Contents::key_type& from, const Contents::key_type& to) {
+  const std::string source = absl::StrCat(FolderOf(from.first), "/", from.second.ToString());
+  if (!files_->IsDirectory(source)) return Forget(from), absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(log::ChangeStoredTopic(files_, source, to.first));
+  SYNOD_RETURN_IF_ERROR(files_->CreateDirectories(FolderOf(to.first)));
+  SYNOD_RETURN_IF_ERROR(files_->Rename(source, absl::StrCat(FolderOf(to.first), "/", to.second.ToString())));
+  const Log summary = contents_.at(from);
+  Forget(from);
+  contents_[to] = summary.end_offset >= 0 ? summary : ReadSummary(to.second, to.first);
+  for (const TopicId& id : {to.first, from.first})
+    SYNOD_RETURN_IF_ERROR(log::AsDirectorySyncResult(files_->SyncDirectory(FolderOf(id))));
+  files_->RemoveDirectory(FolderOf(from.first)).IgnoreError();  // it stays while it holds anything
+  return absl::OkStatus();
 }
 
 // ---- truncated records ----

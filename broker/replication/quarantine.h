@@ -1,6 +1,7 @@
 // Replicas that the cluster does not list and that nobody deleted (B9). Each is kept as quarantine/TOPIC_ID/NAME in the
 // log directory and reported in the ensemble, until its topic id returns or gets a tombstone.
 // Records that a replica truncated are kept in the same way, as a topic of their own, but for a limited time (B28).
+// So are the replicas of a deleted topic, while its tombstone says so (B30).
 #pragma once
 
 #include <cstdint>
@@ -56,12 +57,20 @@ class Quarantine {
   bool Has(const TopicPartition& name, const TopicId& id) const;
   // Moves it back. REQUIRES: Has, and the log directory has nothing under its name.
   absl::Status Restore(const TopicPartition& name, const TopicId& id);
-  // Erases the replicas of every topic id that has a tombstone.
+  // Erases the replicas of every topic id that has a tombstone, unless they are to be kept.
   absl::Status EraseDeleted();
+  // Erases all replicas of one topic id.
+  absl::Status Erase(const TopicId& id, const char* reason);
   // Reads the logs again that a shortage or a read error kept from being read.
   void RetryUnread();
   // Whether the contents may have changed since the last call.
   bool TakeChanged() { return std::exchange(changed_, false); }
+
+  // ---- deleted topics ----
+  // As Add, but the loop waits for no sync.
+  absl::Status AddDeleted(const TopicPartition& name, const TopicId& id, std::optional<Log> summary);
+  // Durably gives a replica of contents() another topic id and name.
+  absl::Status Relabel(const Contents::key_type& from, const Contents::key_type& to);
 
   // ---- truncated records ----
   Truncated PlanTruncated(const TopicPartition& source);

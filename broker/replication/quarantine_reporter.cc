@@ -24,14 +24,21 @@ void QuarantineReporter::Report(bool image_changed) {
 
 cluster::QuarantineReports QuarantineReporter::WantedReports() const {
   cluster::QuarantineReports wanted;
-  for (const auto& [key, log] : parts_.directories->quarantined()) {
+  const Quarantine::Contents contents = parts_.directories->quarantined();
+  if (contents.empty()) return wanted;
+  std::map<TopicId, TopicId> former_ids;  // of undeleted topics; the journal has those
+  for (const auto& [id, tombstone] : parts_.image->tombstones()) {
+    if (tombstone.kept.has_value() && !tombstone.kept->new_id.empty()) former_ids[tombstone.kept->new_id] = id;
+  }
+  for (const auto& [key, log] : contents) {
     const auto& [id, name] = key;
     cluster::QuarantineReport& report = wanted[{parts_.self, id}];
     if (report.partitions.empty()) report = {name.topic, parts_.registration->log_dir_id, {}};
     if (report.topic != name.topic) continue;
     Quarantine::Log& reported = report.partitions[name.partition] = log;
     // The last leader has every acknowledged record, even if it wrote nothing in its epoch (K12).
-    const cluster::JournalEntry& entry = parts_.directories->journal().Latest({id, name.partition});
+    const TopicId& journaled = former_ids.contains(id) ? former_ids.at(id) : id;
+    const cluster::JournalEntry& entry = parts_.directories->journal().Latest({journaled, name.partition});
     if (entry.leader == parts_.self && log.end_offset > 0) reported.last_epoch = std::max(log.last_epoch, entry.epoch);
   }
   return wanted;

@@ -183,7 +183,7 @@ void ReplicaJournal::ForgetDeleted(const cluster::ClusterImage& image) {
   for (auto slot = slots_.begin(); slot != slots_.end();) {
     const TopicId topic = slot->first.first;
     const auto next = slots_.upper_bound({topic, INT32_MAX});
-    if (image.deleted(topic)) slots_.erase(slot, next);
+    if (image.deleted(topic) && image.kept(topic) == nullptr) slots_.erase(slot, next);
     slot = next;
   }
 }

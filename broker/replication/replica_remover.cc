@@ -15,12 +15,18 @@ namespace synod::broker::replication {
 
 ReplicaRemover::ReplicaRemover(const Parts& parts)
     : parts_(parts),
-      reporter_(
-          {parts.self, parts.loop, parts.store, parts.image, parts.directories, &parts.progress->registration()}) {}
+      reporter_({parts.self, parts.loop, parts.store, parts.image, parts.directories, &parts.progress->registration()}),
+      kept_({parts.loop, parts.image, parts.directories, std::bind_front(&ReplicaRemover::OnNotRemoved, this)}) {}
 
 void ReplicaRemover::Remove(const Partition& partition) {
   LogDirectory* const directory = partition.directory();
   if (!directory->is_open()) return;  // it is found when the directory opens again
+  // Only the checkpoint has a start offset that was just raised. Without it, an undelete would show deleted records.
+  if (parts_.image->kept(partition.topic_id()) != nullptr && directory->responsive() &&
+      partition.log()->checkpoint_due()) {
+    if (const absl::Status closed = partition.log()->CloseCleanly(); !closed.ok())
+      SLOG_WARN_LIMITED("{}: kept without its last checkpoint: {}", partition.name().ToString(), closed.ToString());
+  }
   const absl::Status status =
       EraseOrQuarantine(directory, partition.name(), partition.topic_id(), Quarantine::Summarize(*partition.log()));
   if (!status.ok()) return OnNotRemoved(directory, status);
@@ -58,6 +64,10 @@ absl::Status ReplicaRemover::EraseOrQuarantine(LogDirectory* directory, const To
       parts_.history->Journal(name, topic_id);  // who has the records now
       return directory->log_files()->Discard(path);
     case Fate::kDeleted:
+      if (parts_.image->kept(topic_id) != nullptr && !directory->log_files()->space()->full()) {
+        absl::Status kept = directory->quarantine()->AddDeleted(name, topic_id, summary);
+        if (!absl::IsResourceExhausted(kept)) return kept;
+      }
       return directory->log_files()->Discard(path);
     case Fate::kUnlisted:
       break;
@@ -118,6 +128,7 @@ void ReplicaRemover::UpdateQuarantine(bool image_changed) {
     if (const absl::Status status = directory->quarantine()->EraseDeleted(); !status.ok())
       OnNotRemoved(directory.get(), status);
   }
+  if (image_changed) kept_.Relabel();
   reporter_.Report(image_changed);
 }
 

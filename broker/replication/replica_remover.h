@@ -11,6 +11,7 @@
 #include "broker/model/ids.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
+#include "broker/replication/kept_replicas.h"
 #include "broker/replication/log_directories.h"
 #include "broker/replication/lost_history.h"
 #include "broker/replication/offline_replicas.h"
@@ -48,6 +49,7 @@ class ReplicaRemover {
   void RemoveStrays();
   // Erases the quarantined replicas of deleted topics if `image_changed`, and reports the others.
   void UpdateQuarantine(bool image_changed);
+  KeptReplicas* kept() { return &kept_; }
 
   // A stray directory may be left, so RemoveStrays must run again.
   void Postpone() { postponed_ = true; }
@@ -58,7 +60,7 @@ class ReplicaRemover {
   enum class Fate : uint8_t {
     kLeftOut,    // the partition was recovered without it: set aside, never to return by itself
     kMovedAway,  // a trusted state lists other brokers only: erased
-    kDeleted,    // its topic has a tombstone: erased
+    kDeleted,    // its topic has a tombstone: erased, or first kept for a while (B30)
     kUnlisted    // no evidence: kept in quarantine until its topic id returns
   };
 
@@ -69,6 +71,7 @@ class ReplicaRemover {
 
   const Parts parts_;
   QuarantineReporter reporter_;
+  KeptReplicas kept_;
   bool postponed_ = false;
   uint64_t failures_ = 0;
 };

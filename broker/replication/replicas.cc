@@ -265,6 +265,8 @@ void Replicas::RetryPostponed() {
     if (!erased.ok() && !log::IsShortage(erased)) directory->Fail(erased);
   }
   history_.reporter()->ExamineReported();
+  remover_.kept()->FreeSpace();
+  remover_.kept()->Relabel();
   remover_.UpdateQuarantine(/*image_changed=*/false);
 }
 

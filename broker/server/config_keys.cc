@@ -100,6 +100,7 @@ void AddTopics(BrokerOptions* o, Setters* setters) {
       {"max.broker.partitions", Integer(&o->max_broker_partitions, 1, kInt32Max)},
       {"auto.create.topics.enable", Boolean(&o->auto_create_topics)},
       {"delete.topic.enable", Boolean(&o->delete_topics)},
+      {"synod.deleted.topic.retention.ms", Millis(&o->deleted_topic_retention, 0)},
       {"unclean.leader.election.enable", Boolean(&o->unclean_leader_election)},
       {"auto.leader.rebalance.enable", Boolean(&o->auto_leader_rebalance)},
       {"leader.imbalance.check.interval.seconds",

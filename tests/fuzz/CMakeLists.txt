@@ -8,7 +8,7 @@ synod_test_library(fuzz_kafka_targets SOURCES ${kafka} DEPS broker_log broker_pr
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
 list(REMOVE_ITEM sources ${kafka} only_kafka_targets.cc corpus_test.cc main.cc)
 synod_test_library(fuzz_targets SOURCES ${sources}
-  DEPS fuzz_kafka_targets coordinator_server coordinator_zkobserver broker_server broker_tools_console sim)
+  DEPS fuzz_kafka_targets coordinator_server coordinator_zkobserver broker_server broker_tools_console broker_tools_backup sim)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings

@@ -220,6 +220,8 @@ std::vector<Seed> ZnodeSeeds() {
        {"generation", group::EncodeGeneration(ExampleGeneration())},
        {"known_broker", cluster::EncodeKnownBroker({"rack"})},
        {"tombstone", cluster::EncodeTombstone({"t", 1})},
+       {"kept_tombstone",
+        cluster::EncodeTombstone({"t", 1, cluster::KeptTopic{2, 3, 9, {{"a", "b"}}, broker::TopicId{{1}}, "u"}})},
        {"quarantine_report", cluster::EncodeQuarantineReport({"t", "dir", {{0, {broker::LeaderEpoch(3), 10, 100}}}})},
        {"consumer_state", group::EncodeConsumerState({3, 1})},
        {"member", group::EncodeMember(member)},

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/links/cursor.h"
+#include "broker/links/cursor/cursor.h"
 #include "broker/links/source.h"
 #include "coordinator/base/check.h"
 #include "tests/fuzz/targets.h"

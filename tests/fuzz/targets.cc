@@ -26,6 +26,7 @@ std::vector<Target> OtherTargets() {
       {"console_batch", RunConsoleBatch, 0, RecordBatchSeeds},
       {"sasl_message", RunSaslMessage, 0, SaslMessageSeeds},
       {"broker_file", RunBrokerFile, 0, BrokerFileSeeds},
+      {"topic_backup", RunTopicBackup, 0, TopicBackupSeeds},
       {"znode", RunZnode, 0, ZnodeSeeds},
       {"configuration", RunConfiguration, 0, ConfigurationSeeds},
       {"key_store", RunKeyStore, 0, KeyStoreSeeds},

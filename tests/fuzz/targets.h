@@ -104,6 +104,9 @@ std::vector<Seed> PartitionLogSeeds();
 // Which of the small files of a log directory, and what it holds.
 void RunBrokerFile(const Target& target, std::string_view input);
 std::vector<Seed> BrokerFileSeeds();
+// The objects of a topic backup (grammar: topic_backup.cc).
+void RunTopicBackup(const Target& target, std::string_view input);
+std::vector<Seed> TopicBackupSeeds();
 // Which of the cluster's and the groups' znodes, and its data.
 void RunZnode(const Target& target, std::string_view input);
 std::vector<Seed> ZnodeSeeds();

@@ -1,4 +1,5 @@
 // Authorization of the APIs that write, read and delete records.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,7 +16,7 @@ bool HasTransactionalBatch(const protocol::ProduceRequest& request) {
   for (const auto& topic : request.topic_data) {
     for (const auto& partition : topic.partition_data) {
       const std::string_view batch = partition.records.value_or("");
-      if (batch.size() >= kBatchHeaderBytes &&
+      if (partition.restore_start < 0 && batch.size() >= kBatchHeaderBytes &&
           (BatchHeader::Decode(batch).attributes & BatchHeader::kTransactional) != 0)
         return true;
     }
@@ -83,8 +84,12 @@ void Authorize(Caller& caller, Call<protocol::ProduceRequest>& call) {
   const bool whole = caller.options().authorizer && HasTransactionalBatch(call.request) &&
                      !RequireTransactionalId(caller, call.request.transactional_id);
   auto refused = TakeRefused(&call.request.topic_data, [&](const auto& asked) -> std::optional<Topic> {
-    const int16_t error = whole ? DenialCode(ResourceType::kTransactionalId)
-                                : caller.TopicError(AclOperation::kWrite, asked.name, asked.topic_id);
+    const auto restores = [](const auto& partition) { return partition.restore_start >= 0; };
+    int16_t error = whole ? DenialCode(ResourceType::kTransactionalId)
+                          : caller.TopicError(AclOperation::kWrite, asked.name, asked.topic_id);
+    if (error == 0 && std::ranges::any_of(asked.partition_data, restores) &&
+        !caller.Require(AclOperation::kAlter, ResourceType::kCluster))
+      error = DenialCode(ResourceType::kCluster);
     if (error == 0) return std::nullopt;
     Topic topic{asked.name, {}, asked.topic_id};
     for (const auto& partition : asked.partition_data)

@@ -166,8 +166,11 @@ void Authorize(Caller& caller, Call<protocol::MetadataRequest>& call) {
 void Authorize(Caller& caller, Call<protocol::CreateTopicsRequest>& call) {
   using Response = protocol::CreateTopicsResponse;
   auto refused = TakeRefused(&call.request.topics, [&](const auto& topic) -> std::optional<Response::Topics> {
-    if (RequireTopicCreation(caller, topic.name)) return std::nullopt;
-    return DeniedTopic<Response::Topics>(topic.name);
+    if (!RequireTopicCreation(caller, topic.name)) return DeniedTopic<Response::Topics>(topic.name);
+    if (topic.restore_time_ms <= 0 || caller.Require(AclOperation::kAlter, ResourceType::kCluster)) return std::nullopt;
+    auto denied = Failure<Response::Topics>(DenialCode(ResourceType::kCluster));
+    denied.name = topic.name;
+    return denied;
   });
   Proceed(call, [caller, writes = !call.request.validate_only, refused = std::move(refused)](Response& response) {
     for (auto& topic : response.topics) {

@@ -215,6 +215,10 @@ std::vector<cluster::Write> CreationOf(const TopicPlan& plan) {
       cluster::Write::Create(cluster::TopicPath(plan.name), cluster::EncodeTopic(plan.topic)),
       cluster::Write::Put(cluster::TopicConfigPath(plan.name),
                           cluster::EncodeConfig(cluster::ToStoredConfig(plan.config)))};
+  if (plan.linked.has_value()) {
+    writes.insert(writes.begin(),
+                  cluster::Write::Create(cluster::LinkedTopicPath(plan.topic.id), EncodeLinkedTopic(*plan.linked)));
+  }
   for (cluster::Write& write : writes) write.make_parents = true;
   return writes;
 }

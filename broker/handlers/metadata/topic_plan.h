@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/link_znodes.h"
 #include "broker/controller/assignment.h"
 #include "broker/handlers/dispatch/entry_result.h"
 #include "broker/handlers/metadata/admin_parts.h"
@@ -44,6 +45,7 @@ struct TopicPlan {
   std::string name;
   cluster::TopicInfo topic;  // with an id of its own
   cluster::ConfigText config;
+  std::optional<cluster::LinkedTopic> linked = {};  // it takes only copied batches
 };
 
 // Errors: specification section 8.2, CreateTopics. Changes nothing but `budget`.

@@ -8,6 +8,7 @@
 #include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/metadata/topic_name.h"
 #include "broker/handlers/records/leaders.h"
+#include "broker/handlers/records/restored_batches.h"
 #include "broker/handlers/transactions/partition_participant.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
@@ -142,6 +143,12 @@ void Produce::Begin(const std::shared_ptr<Answer>& answer, const std::string& to
   if (IsInternalTopic(topic)) return answer->Fail(entry, ErrorCode::kInvalidTopicException);
   const Led led = FindLed(parts_, topic, records.index);
   if (led.error != ErrorCode::kNone) return RefuseAsNotLed(answer.get(), topic, led.error, entry);
+  if (records.restore_start >= 0) {
+    const EntryResult result = AppendRestored(*parts_.image, led.partition, records, buffer);
+    if (!result.ok()) return answer->Fail(entry, result.error, result.message);
+    entry->base_offset = led.partition->log()->end_offset();
+    return answer->AwaitReplicas(led.partition, entry->base_offset, entry);
+  }
   if (const ErrorCode error = CheckCodec(records.records, answer->info.version); error != ErrorCode::kNone)
     return answer->Fail(entry, error);
 

@@ -22,6 +22,8 @@ void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_comm
 // The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
 void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
+void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run);   // backup/backup_command.cc
+void AddTopicRestoreVerb(CLI::App& topic, Environment& env, Run& run);  // backup/restore_command.cc
 
 // Verbs of `broker`.
 void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run);  // maintenance_command.cc

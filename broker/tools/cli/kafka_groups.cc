@@ -77,10 +77,12 @@ absl::StatusOr<Offsets> CommittedOffsets(BrokerConnections& brokers, const std::
   return std::move(committed.offsets);
 }
 
-absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group, const Offsets& offsets) {
-  SYNOD_ASSIGN_OR_RETURN(const kafka::PartitionErrors errors,
-                         brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
-                                          [&](auto& to) { return kafka::CommitOffsets(to, group, offsets); }));
+absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group, const Offsets& offsets,
+                           const kafka::OffsetMetadata& metadata) {
+  SYNOD_ASSIGN_OR_RETURN(
+      const kafka::PartitionErrors errors,
+      brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
+                       [&](auto& to) { return kafka::CommitOffsets(to, group, offsets, metadata); }));
   return FirstPartitionError(errors);
 }
 

@@ -27,7 +27,8 @@ absl::StatusOr<GroupDescription> DescribeGroup(BrokerConnections& brokers, const
 // What the group has committed; a partition without a commit is missing.
 absl::StatusOr<Offsets> CommittedOffsets(BrokerConnections& brokers, const std::string& group);
 // Commits in the group's name. FailedPrecondition: it has members, whose own commits count.
-absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group, const Offsets& offsets);
+absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group, const Offsets& offsets,
+                           const kafka::OffsetMetadata& metadata = {});
 // With all it has committed. NotFound; FailedPrecondition: it has members.
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group);
 

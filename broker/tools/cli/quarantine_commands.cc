@@ -1,4 +1,5 @@
 // topic quarantine, adopt, purge. They work on the brokers' znodes alone, so they need no running broker.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -14,6 +15,7 @@
 #include "broker/tools/cli/cluster_acl.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/quarantined_topics.h"
+#include "broker/tools/cli/undelete_command.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -29,6 +31,10 @@ struct QuarantineOptions {
   std::string id;
   bool force = false;
   bool partial = false;
+
+  bool Names(const QuarantinedTopic& topic) const {
+    return topic.name == name && (id.empty() || topic.id.ToString() == id);
+  }
 };
 
 // The content of a znode; nullopt inside: there is none.
@@ -101,9 +107,7 @@ int FindQuarantined(Environment& env, client::BlockingClient& client, const Quar
                     QuarantinedTopic* topic, std::optional<std::string>* registered) {
   std::vector<QuarantinedTopic> topics;
   if (const int code = ReadQuarantine(env, client, &topics); code != kExitOk) return code;
-  std::erase_if(topics, [&o](const QuarantinedTopic& t) {
-    return t.name != o.name || (!o.id.empty() && t.id.ToString() != o.id);
-  });
+  std::erase_if(topics, [&o](const QuarantinedTopic& t) { return !o.Names(t); });
   if (topics.empty()) {
     return env.Refuse(absl::StrCat("no topic ", o.name, o.id.empty() ? "" : " with ID ", o.id,
                                    " is in quarantine; `synod topic quarantine` lists the quarantined topics"));
@@ -198,13 +202,17 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
                                             ")? Replicas on brokers that are not listed will not be used.");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
-  return CommitForTopic(env, *client, topic, AdoptionOf(topic, config->value_or(""), resume), "adopted",
-                        absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
+  return CommitForTopic(env, *client, topic, AdoptionOf(topic, ConfigWithoutRetention(config->value_or("")), resume),
+                        "adopted", absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
 }
 
 int PurgeTopic(Environment& env, const QuarantineOptions& o) {
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
+  std::vector<QuarantinedTopic> topics;
+  if (const int code = ReadQuarantine(env, *client, &topics); code != kExitOk) return code;
+  if (std::ranges::none_of(topics, [&o](const QuarantinedTopic& t) { return o.Names(t); }))
+    return PurgeDeletedTopic(env, o.name, o.id, o.force);
   QuarantinedTopic topic;
   std::optional<std::string> registered;
   if (const int code = FindQuarantined(env, *client, o, &topic, &registered); code != kExitOk) return code;
@@ -245,7 +253,8 @@ void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run) {
   auto [adopt, adopted] = add("adopt", "Restore a quarantined topic, with unlimited retention", &AdoptTopic);
   adopt->add_flag("--partial", adopted->partial,
                   "Proceed even if some replicas are unreadable or not reported; their records are lost");
-  add("purge", "Delete the records of a quarantined topic", &PurgeTopic);
+  add("purge", "Erase the records of a deleted or quarantined topic now", &PurgeTopic);
+  AddUndeleteVerb(topic, env, run);
   AddRecoverVerb(topic, env, run);
 }
 

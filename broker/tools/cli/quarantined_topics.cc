@@ -36,11 +36,11 @@ std::pair<int32_t, int64_t> Recency(const QuarantinedReplica& replica) {
 }
 
 // Without a leader: the controller elects one of the in-sync replicas, by its log directory id.
-std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas) {
+std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_t epoch_floor) {
   std::pair<int32_t, int64_t> best = Recency(replicas.front());
   for (const QuarantinedReplica& replica : replicas) best = std::max(best, Recency(replica));
   cluster::PartitionState state;
-  state.leader_epoch = broker::LeaderEpoch(static_cast<int32_t>(best.first + kAdoptionEpochGap));
+  state.leader_epoch = broker::LeaderEpoch(std::max(static_cast<int32_t>(best.first + kAdoptionEpochGap), epoch_floor));
   // Any other broker keeps its log in quarantine (K12).
   state.recovered.epoch = state.leader_epoch;
   for (const QuarantinedReplica& replica : replicas) {
@@ -51,14 +51,6 @@ std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas) {
     state.registrations[id].log_dir_id = replica.log_dir_id;
   }
   return cluster::EncodePartitionState(state);
-}
-
-std::string ConfigWithoutRetention(const std::string& config) {
-  std::map<std::string, std::string> values = cluster::SalvageConfig(config);
-  values.emplace("cleanup.policy", "delete");  // the brokers' default may be compact
-  values["retention.ms"] = "-1";
-  values["retention.bytes"] = "-1";
-  return cluster::EncodeConfig(values);
 }
 
 }  // namespace
@@ -80,7 +72,7 @@ int64_t QuarantinedTopic::Bytes() const {
 }
 
 int64_t QuarantinedTopic::MissingPartitions() const {
-  return partitions.rbegin()->first + 1 - static_cast<int64_t>(partitions.size());
+  return std::max(partitions.rbegin()->first + 1, partition_count) - static_cast<int64_t>(partitions.size());
 }
 
 std::string QuarantinedTopic::UnreadableReplica() const {
@@ -105,6 +97,14 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
   return true;
 }
 
+std::string ConfigWithoutRetention(const std::string& config) {
+  std::map<std::string, std::string> values = cluster::SalvageConfig(config);
+  values.emplace("cleanup.policy", "delete");  // the brokers' default may be compact
+  values["retention.ms"] = "-1";
+  values["retention.bytes"] = "-1";
+  return cluster::EncodeConfig(values);
+}
+
 std::string AdoptionPlaceholder(const QuarantinedTopic& topic) {
   return absl::StrCat(R"({"adopting":")", topic.id.ToString(), R"("})");
 }
@@ -120,9 +120,10 @@ std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& t
   multis.back().push_back(resume ? client::Operation::Check(path, 0)
                                  : client::Operation::Create(path, AdoptionPlaceholder(topic)));
   multis.back().push_back(client::Operation::Put(path + "/partitions", ""));
-  for (int32_t index = 0; index <= topic.partitions.rbegin()->first; ++index) {
+  const int32_t highest = topic.partitions.rbegin()->first;
+  for (int32_t index = 0; index <= highest || index < topic.partition_count; ++index) {
     // A partition that nobody reports shares the brokers of the next one, and the controller starts it empty.
-    const auto& [reported, replicas] = *topic.partitions.lower_bound(index);
+    const auto& [reported, replicas] = *topic.partitions.lower_bound(std::min(index, highest));
     std::vector<broker::BrokerId>& brokers = assignment.partitions.emplace_back().replicas;
     // Rotated, so that the preferred leaders are spread.
     for (size_t i = 0; i < replicas.size(); ++i)
@@ -130,11 +131,11 @@ std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& t
     if (reported != index) continue;
     if (multis.back().size() >= kAdoptionMultiOps) multis.emplace_back().push_back(client::Operation::Check(path, 0));
     multis.back().push_back(client::Operation::Put(cluster::PartitionPath({topic.name, index}), ""));
-    multis.back().push_back(
-        client::Operation::Put(cluster::PartitionStatePath({topic.name, index}), AdoptedState(replicas)));
+    multis.back().push_back(client::Operation::Put(cluster::PartitionStatePath({topic.name, index}),
+                                                   AdoptedState(replicas, topic.epoch_floor)));
   }
   if (multis.size() > 1) multis.emplace_back();  // the assignment of a large topic needs the room
-  multis.back().push_back(client::Operation::Put(cluster::TopicConfigPath(topic.name), ConfigWithoutRetention(config)));
+  multis.back().push_back(client::Operation::Put(cluster::TopicConfigPath(topic.name), config));
   multis.back().push_back(client::Operation::Set(path, cluster::EncodeTopic(assignment), 0));
   return multis;
 }

@@ -25,6 +25,9 @@ struct QuarantinedTopic {
   std::string name;
   broker::TopicId id;
   std::map<int32_t, std::vector<QuarantinedReplica>> partitions;  // never empty
+  // Known only of a deleted topic.
+  int32_t partition_count = 0;
+  int32_t epoch_floor = 0;
 
   std::vector<int32_t> Brokers() const;
   int64_t Bytes() const;
@@ -38,11 +41,12 @@ struct QuarantinedTopic {
 bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedTopic* topic);
 
 // The multis that register the topic under its old id, in order. Each partition is assigned to the brokers that report
-// it, and only those with the most recent log are in sync. `config` is the content of its settings znode, if that still
-// exists; retention is turned off in any case. Until the last multi the topic's znode holds AdoptionPlaceholder, so
-// that the controller sees no partition without its state. `resume`: the znode holds that already.
+// it, and only those with the most recent log are in sync. `config` becomes the content of its settings znode. Until
+// the last multi the topic's znode holds AdoptionPlaceholder, so that the controller sees no partition without its
+// state. `resume`: the znode holds that already.
 std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& topic, const std::string& config,
                                                        bool resume);
+std::string ConfigWithoutRetention(const std::string& config);
 std::string AdoptionPlaceholder(const QuarantinedTopic& topic);
 
 // One multi that writes the tombstone of the topic id.

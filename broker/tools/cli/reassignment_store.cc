@@ -257,7 +257,12 @@ absl::StatusOr<BrokerRoles> ReassignmentStore::ReadRoles(int32_t broker) {
   SYNOD_ASSIGN_OR_RETURN(const auto reports,
                          ReadChildren(absl::StrCat(std::string(cluster::kQuarantinePath), "/", broker)));
   const auto controller = cluster::DecodeController(znodes[1].data.value_or(""));
-  BrokerRoles roles = {znodes[0].stat.has_value(), controller.ok() && *controller == id, 0, reports.size()};
+  std::vector<std::string> tombstone_paths;
+  for (const client::ListEntry& report : reports)
+    tombstone_paths.push_back(absl::StrCat(std::string(cluster::kTombstonesPath), "/", report.name));
+  SYNOD_ASSIGN_OR_RETURN(const auto tombstones, ReadZnodes(tombstone_paths, kConfigsPerRead));
+  BrokerRoles roles = {znodes[0].stat.has_value(), controller.ok() && *controller == id, 0, 0};
+  for (const auto& tombstone : tombstones) roles.quarantined_topics += tombstone.stat.has_value() ? 0 : 1;
   for (const client::ListEntry& entry : slots) {
     const auto slot = cluster::DecodeGroupSlot(entry.data.value_or(""), 0);
     if (slot.ok() && slot->broker == id) ++roles.group_slots;

@@ -12,7 +12,9 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_acl_commands.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/cli/undelete_command.h"
 #include "broker/tools/client/topics.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -164,8 +166,8 @@ int Describe(Environment& env, const TopicOptions& o) {
 int Delete(Environment& env, const TopicOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
+  const auto topic = access.brokers->Topic(o.name);
   if (env.io.in_is_terminal && !o.force) {
-    auto topic = access.brokers->Topic(o.name);
     if (!topic.ok() && !(o.if_there && absl::IsNotFound(topic.status())))
       return FailBrokers(env, topic.status(), o.name);
     const std::string question = "Delete the topic " + o.name + " and all its records?";
@@ -175,7 +177,11 @@ int Delete(Environment& env, const TopicOptions& o) {
       *access.brokers, o.name, [&](auto& to) { return kafka::DeleteTopic(to, o.name, access.brokers->timeout_ms()); });
   if (o.if_there && absl::IsNotFound(deleted)) return Done(env, o.name, o.name + " was not there", "deleted", false);
   if (!deleted.ok()) return FailChange(env, deleted, o.name);
-  return Done(env, o.name, "Deleted " + o.name, "deleted");
+  const int code = Done(env, o.name, "Deleted " + o.name, "deleted");
+  const bool knows_ensemble = env.settings.brokers.empty() && access.brokers->security()->bootstrap_servers.empty();
+  if (const int64_t until_ms = topic.ok() && knows_ensemble ? KeptUntilMs(env, IdOfTopic(*topic)) : 0; until_ms > 0)
+    env.Notice(absl::StrCat("`synod topic undelete ", o.name, "` brings it back until ", WallTime(until_ms)));
+  return code;
 }
 
 int Alter(Environment& env, const TopicOptions& o) {
@@ -251,6 +257,8 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
   AddRebalance(*group, env, run);
   AddQuarantineVerbs(*group, env, run);
+  AddTopicBackupVerb(*group, env, run);
+  AddTopicRestoreVerb(*group, env, run);
   AddKafkaAclVerbs(*group, env, run);
   auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
   alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")

@@ -17,19 +17,32 @@ inline absl::Status Refusal(const std::string& what, int16_t error_code) {
                                        std::string(broker::ErrorCodeName(static_cast<broker::ErrorCode>(error_code))));
 }
 
-// Errors are those of KafkaConnection::Exchange. The records of a fetch response point into `*frame`.
+template <typename Request>
+absl::Status SendRequest(KafkaConnection& connection, const Request& request, int16_t version) {
+  std::string bytes;
+  broker::protocol::AppendRequest(request, version, /*correlation_id=*/1, "synod", &bytes);
+  return connection.Send(bytes);
+}
+
+// The records of a fetch response point into `*frame`.
+template <typename Response>
+absl::StatusOr<Response> ReceiveResponse(KafkaConnection& connection, int16_t version, size_t max_bytes,
+                                         std::string* frame) {
+  // The console decodes inside a coordinator. This is enough for the metadata of 500,000 partitions.
+  constexpr size_t kMaxArrayBytes = 64 << 20;
+  SYNOD_ASSIGN_OR_RETURN(*frame, connection.Receive(max_bytes));
+  auto response = broker::protocol::DecodeResponse<Response>(*frame, version, kMaxArrayBytes);
+  if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
+  return response;
+}
+
+// Both of them. Errors are those of KafkaConnection::Exchange.
 template <typename Request>
 absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request, int16_t version,
                                                 size_t max_bytes = 64 << 20, std::string* frame = nullptr) {
-  // The console decodes inside a coordinator. This is enough for the metadata of 500,000 partitions.
-  constexpr size_t kMaxArrayBytes = 64 << 20;
+  SYNOD_RETURN_IF_ERROR(SendRequest(connection, request, version));
   std::string bytes;
-  if (frame == nullptr) frame = &bytes;
-  broker::protocol::AppendRequest(request, version, /*correlation_id=*/1, "synod", &bytes);
-  SYNOD_ASSIGN_OR_RETURN(*frame, connection.Exchange(bytes, max_bytes));
-  auto response = broker::protocol::DecodeResponse<typename Request::Response>(*frame, version, kMaxArrayBytes);
-  if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
-  return response;
+  return ReceiveResponse<typename Request::Response>(connection, version, max_bytes, frame == nullptr ? &bytes : frame);
 }
 
 template <typename Request>

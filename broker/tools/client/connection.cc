@@ -79,18 +79,30 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
 }
 
 absl::StatusOr<std::string> KafkaConnection::Exchange(std::string_view request, size_t max_bytes) {
-  const auto limit = [this] { return client::WaitLimit{client::MonotonicNow() + timeout_, cancel_}; };
+  SYNOD_RETURN_IF_ERROR(Send(request));
+  return Receive(max_bytes);
+}
+
+absl::Status KafkaConnection::Send(std::string_view request) {
+  const bool sent = client::SendAll(socket_->get(), request, {client::MonotonicNow() + timeout_, cancel_}, timeout_);
+  return sent ? absl::OkStatus() : Silence();
+}
+
+absl::StatusOr<std::string> KafkaConnection::Receive(size_t max_bytes) {
   std::string response;
   const auto receive = [&](size_t size) {
-    return client::ReceiveAll(socket_->get(), size, &response, limit(), timeout_);
+    return client::ReceiveAll(socket_->get(), size, &response, {client::MonotonicNow() + timeout_, cancel_}, timeout_);
   };
-  if (client::SendAll(socket_->get(), request, limit(), timeout_) && receive(broker::protocol::kFrameSizeBytes)) {
-    const size_t size = static_cast<uint32_t>(broker::protocol::FrameSize(response));
-    if (size > max_bytes)
-      return absl::ResourceExhaustedError(
-          absl::StrCat("the response has ", size, " bytes, and the limit is ", max_bytes));
-    if (size >= 4 && receive(size)) return response;
-  }
+  if (!receive(broker::protocol::kFrameSizeBytes)) return Silence();
+  const size_t size = static_cast<uint32_t>(broker::protocol::FrameSize(response));
+  if (size > max_bytes)
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the response has ", size, " bytes, and the limit is ", max_bytes));
+  if (size < 4 || !receive(size)) return Silence();
+  return response;
+}
+
+absl::Status KafkaConnection::Silence() const {
   const std::string failure = relay_ == nullptr ? "" : relay_->failure();
   return absl::UnavailableError(failure.empty() ? "no valid response" : failure);
 }

@@ -46,6 +46,9 @@ class KafkaConnection {
   // Sends a whole frame, and returns the response without its size; call.h encodes and decodes them. After an error
   // the connection is unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
   absl::StatusOr<std::string> Exchange(std::string_view request, size_t max_bytes);
+  // The two halves of Exchange, so that one thread can keep several brokers busy.
+  absl::Status Send(std::string_view request);
+  absl::StatusOr<std::string> Receive(size_t max_bytes);
   // Asks which versions the broker serves; returns the number of its APIs.
   absl::StatusOr<size_t> ReadVersions();
   // The newest of `usable` that the broker serves. Calls ReadVersions if nobody has. FailedPrecondition: there is none.
@@ -55,6 +58,7 @@ class KafkaConnection {
  private:
   KafkaConnection(absl::Duration timeout, int cancel) : timeout_(timeout), cancel_(cancel) {}
   absl::Status Connect(const std::string& address, const client::TlsContext& tls);
+  absl::Status Silence() const;
   absl::Status Authenticate(const std::string& host, const KafkaSecurity& security);
 
   absl::Duration timeout_;

@@ -21,6 +21,7 @@ Committed CommittedOf(const Group& group) {
       const broker::TopicPartition partition{topic.name, p.partition_index};
       if (p.error_code != 0) committed.errors[partition] = p.error_code;
       if (p.error_code == 0 && p.committed_offset >= 0) committed.offsets[partition] = p.committed_offset;
+      if (p.metadata.has_value() && !p.metadata->empty()) committed.metadata[partition] = *p.metadata;
     }
   }
   return committed;
@@ -88,14 +89,15 @@ absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection&
 }
 
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
-                                              const Offsets& offsets) {
+                                              const Offsets& offsets, const OffsetMetadata& metadata) {
   broker::protocol::OffsetCommitRequest request;
   request.group_id = group;
   PartitionErrors errors;
   for (const auto& [partition, offset] : offsets) {
     if (request.topics.empty() || request.topics.back().name != partition.topic)
       request.topics.push_back({partition.topic, {}});
-    request.topics.back().partitions.push_back({partition.partition, offset, -1, -1, ""});
+    request.topics.back().partitions.push_back(
+        {partition.partition, offset, -1, -1, metadata.contains(partition) ? metadata.at(partition) : ""});
     errors[partition] = Code(broker::ErrorCode::kUnknownServerError);  // unless the response names it
   }
   SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(coordinator, request, {2, 8}));

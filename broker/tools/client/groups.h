@@ -21,7 +21,8 @@ inline constexpr char kConsumerProtocol[] = "consumer";
 inline constexpr char kConsumerGroupType[] = "consumer";
 
 using Offsets = std::map<broker::TopicPartition, int64_t>;
-using PartitionErrors = std::map<broker::TopicPartition, int16_t>;  // only of the partitions that have one
+using PartitionErrors = std::map<broker::TopicPartition, int16_t>;     // only of the partitions that have one
+using OffsetMetadata = std::map<broker::TopicPartition, std::string>;  // likewise
 
 // The numbers are those of the protocol.
 enum class CoordinatorType : int8_t { kGroup, kTransaction };
@@ -63,6 +64,7 @@ struct Committed {
   int16_t error_code = 0;
   Offsets offsets;  // a partition without a commit is missing
   PartitionErrors errors;
+  OffsetMetadata metadata = {};
 };
 absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
                                                                 std::span<const std::string> groups,
@@ -71,7 +73,7 @@ absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection&
 
 // Commits in the name of a group that has no members.
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
-                                              const Offsets& offsets);
+                                              const Offsets& offsets, const OffsetMetadata& metadata = {});
 absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group);
 
 }  // namespace synod::kafka

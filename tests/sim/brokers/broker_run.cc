@@ -105,6 +105,7 @@ class Cluster {
     }
     broker::BrokerOptions common = Options(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
+    common.deleted_topic_retention = absl::Seconds(2) * (options.seed % 3);
     // On both kinds of ensemble, and without restores, which take acknowledged ACLs back.
     common.authorizer = options.seed % 16 == 6 || options.seed % 16 == 7;
     common.super_users = {broker::access::kAnonymous};
@@ -186,6 +187,7 @@ class Cluster {
     LookForViolations();
     if (failure_.empty() && second_site_ != nullptr) second_site_->Finish();
     if (failure_.empty() && restores_ == nullptr && second_site_ == nullptr) RemoveAndRestoreZnodes();
+    if (failure_.empty() && options_.seed % 4 == 3 && second_site_ == nullptr) DeleteAndRelabel();
     LookForViolations();
     return Result();
   }
@@ -365,6 +367,41 @@ class Cluster {
     if (!back()) return Fail("the topic does not return from quarantine (B9): " + judge_.Unsettled());
     if (has_offset && !below_->Get(offset_path).has_value()) return Fail("offsets went with the topic's znodes (B9)");
     judge_.JudgeLogs();
+  }
+
+  // The brokers' part of `synod topic undelete`, with a power cut. Every replica must keep its records (B30).
+  void DeleteAndRelabel() {
+    namespace cluster = broker::cluster;
+    const std::string path = cluster::TopicPath(kRemovedTopic);
+    const cluster::TopicInfo topic = *cluster::DecodeTopic(below_->Get(path)->data);
+    cluster::Tombstone tombstone{kRemovedTopic, INT64_MAX / 2, cluster::KeptTopic{INT64_MAX, 1}};
+    const auto store = [&](std::vector<cluster::Write> writes) {
+      const cluster::Write write = {.kind = cluster::Write::Kind::kPut,
+                                    .path = cluster::TombstonePath(topic.id),
+                                    .data = cluster::EncodeTombstone(tombstone),
+                                    .make_parents = true};
+      writes.push_back(write);
+      CommitAsOperator(writes, [&] { return below_->Get(write.path) && below_->Get(write.path)->data == write.data; });
+    };
+    store({cluster::Write::DeleteTree(path)});
+    StepUntil(absl::Seconds(1), nullptr);
+    tombstone.kept->new_id = broker::TopicId{{1}};
+    tombstone.kept->new_name = "undeleted";
+    store({});
+    SimBroker& restarted = *brokers_[random_.Below(brokers_.size())];
+    restarted.Crash(CrashKind::kAny);
+    restarted.Start();
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
+      for (const broker::BrokerId id : topic.partitions[i].replicas) {
+        const auto kept = [&] {
+          return brokers_[id.value() - 1]->HeldEnd(broker::TopicId{{1}}, i) >=
+                 truth_.acknowledged_end({kRemovedTopic, i});
+        };
+        if (!kept()) StepUntil(kSettlePhase, kept);
+        if (!kept()) return Fail("a replica of a deleted topic has not kept its records (B30)");
+        ++counts_["replicas undeleted"];
+      }
+    }
   }
 
   RunResult Result() {

@@ -46,6 +46,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "full disks",
                                  "descriptor shortages",
                                  "replicas quarantined",
+                                 "replicas undeleted",
                                  "restores",
                                  "ACL changes",
                                  "fetches allowed by ACLs",

@@ -147,8 +147,7 @@ EntryResult CheckCopiedSettings(const cluster::ClusterImage& image, const std::s
   if (linked == nullptr) return {};
   for (const std::string& key : cluster::CopiedSettings()) {
     if (before.contains(key) == after.contains(key) && before[key] == after[key]) continue;
-    return {ErrorCode::kPolicyViolation,
-            absl::StrCat("the topic follows link ", linked->link, "; change ", key, " at its source")};
+    return {ErrorCode::kPolicyViolation, linked->Refusal("change " + key + " at its source")};
   }
   return {};
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/config_view.h"
@@ -50,7 +51,17 @@ TopicPlan Plan(const AdminParts& parts, const CreateTopicsRequest::Topics& topic
     if (!config.value) return {{ErrorCode::kInvalidConfig, absl::StrCat("setting '", config.name, "' has no value")}};
     wish.config[config.name] = *config.value;
   }
-  return PlanTopic(parts, wish, budget);
+  TopicPlan plan = PlanTopic(parts, wish, budget);
+  if (!plan.outcome.ok() || topic.restore_time_ms <= 0) return plan;
+  if (!cluster::IsInForce(*parts.image, cluster::kTopicLinksFeature))
+    return {{ErrorCode::kPolicyViolation, "a restore needs the feature topic.links; upgrade or retire older brokers"}};
+  if (topic.restore_epoch < 0 || LeaderEpoch(topic.restore_epoch) > cluster::kSourceEpochMax)
+    return {{ErrorCode::kInvalidRequest, absl::StrCat("the leader epoch ", topic.restore_epoch, " is out of range")}};
+  plan.linked = {.name = topic.name,
+                 .source_id = topic.restore_id,
+                 .epoch_floor = LeaderEpoch(topic.restore_epoch) + cluster::kLinkEpochGap,
+                 .since_ms = topic.restore_time_ms};
+  return plan;
 }
 
 // All topics of a request grow before the image shows any of it, so they share one budget.
@@ -279,7 +290,7 @@ void Topics::AddTo(const RequestInfo& info, const CreatePartitionsRequest::Topic
   }
   const TopicEdit edit = [parts = parts_, places, count = wish.count](cluster::TopicInfo* topic) -> EntryResult {
     if (const cluster::LinkedTopic* const linked = parts.image->links().Following(topic->id))
-      return {ErrorCode::kPolicyViolation, "the topic follows link " + linked->link + "; add partitions at its source"};
+      return {ErrorCode::kPolicyViolation, linked->Refusal("add partitions at its source")};
     return GrowTopic(parts, count, places, topic);
   };
   const cluster::TopicInfo* const topic = parts_.image->topic(wish.name);

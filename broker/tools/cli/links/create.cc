@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "broker/cluster/features.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/preflight.h"
 #include "broker/tools/cli/links/queries.h"
@@ -29,9 +28,8 @@ StoredLink::Topic AttachedTopic(const LinkCommand& command, const std::string& n
 
 // What --force does not override.
 absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
-  SYNOD_ASSIGN_OR_RETURN(const auto features, command.store.Get(cluster::kFeaturesPath));
-  const auto enabled = cluster::DecodeFeatures(features.has_value() ? features->data.value_or("") : "");
-  if (!enabled.ok() || !enabled->contains(cluster::kTopicLinksFeature))
+  SYNOD_ASSIGN_OR_RETURN(const bool enabled, command.store.HasFeature(cluster::kTopicLinksFeature));
+  if (!enabled)
     return absl::FailedPreconditionError("links need the feature topic.links; upgrade all brokers to 0.4 or later");
   if (wanted.link.source_cluster == command.local->metadata().cluster_id)
     return absl::FailedPreconditionError(command.options.source_config +

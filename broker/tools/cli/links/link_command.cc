@@ -5,17 +5,13 @@
 #include <ostream>
 #include <utility>
 
-#include "absl/strings/str_join.h"
 #include "broker/cluster/link_rules.h"
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/links/fence.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
-#include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -171,17 +167,6 @@ absl::Status UnfenceLink(LinkCommand& command) {
   return absl::OkStatus();
 }
 
-// --brokers may name another cluster than --servers.
-absl::Status CheckOneCluster(LinkCommand& command) {
-  SYNOD_RETURN_IF_ERROR(command.local->Refresh());
-  SYNOD_ASSIGN_OR_RETURN(const auto node, command.store.Get(cluster::kClusterIdPath));
-  if (node.has_value() &&
-      cluster::DecodeClusterId(node->data.value_or("")).value_or("") == command.local->metadata().cluster_id)
-    return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      "the brokers do not belong to the ensemble of --servers; give it their zookeeper.connect, including the chroot");
-}
-
 int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Status (*action)(LinkCommand&)) {
   if (const absl::Status patterns = cluster::LinkSelection(o.link).status(); !patterns.ok())
     return env.UsageError(std::string(patterns.message()));
@@ -202,7 +187,9 @@ int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Sta
     BrokerAccess access = ConnectToBrokers(env);
     if (access.brokers == nullptr) return access.code;
     command.local = std::move(access.brokers);
-    if (const absl::Status same = CheckOneCluster(command); !same.ok()) return env.Fail(same);
+    absl::Status same = command.local->Refresh();
+    if (same.ok()) same = command.store.CheckClusterId(command.local->metadata().cluster_id);
+    if (!same.ok()) return env.Fail(same);
   }
   const absl::Status status = action(command);
   return status.ok() ? kExitOk : env.Fail(status);
@@ -219,26 +206,7 @@ CLI::Option* AddLinkThrottle(CLI::App* verb, int64_t* rate) {
       ->check(CLI::Validator(parse, ""));
 }
 
-void AddLinkTime(CLI::App* verb, const char* name, absl::Duration* time, const char* description) {
-  const auto parse = [time](std::string& text) {
-    *time = ParseTime(text).value_or(absl::ZeroDuration());
-    return *time > absl::ZeroDuration() ? "" : NotATime(text);
-  };
-  verb->add_option(name)
-      ->description(absl::StrCat(description, "; default: ", absl::FormatDuration(*time)))
-      ->type_name("TIME")
-      ->check(CLI::Validator(parse, ""));
-}
-
 }  // namespace
-
-void LinkCommand::Say(const char* kind, const std::string& message) const {
-  const std::string label = kind;
-  const bool labelled = label == "note" || label == "warning" || label == "error";
-  env.io.out << (env.settings.json ? JsonText({{"kind", kind}, {"message", message}})
-                                   : Printable(labelled ? label + ": " + message : message))
-             << std::endl;
-}
 
 absl::StatusOr<StoredLink> LinkCommand::ReadLink() {
   SYNOD_ASSIGN_OR_RETURN(StoredLink link, store.Read(options.name));
@@ -246,14 +214,6 @@ absl::StatusOr<StoredLink> LinkCommand::ReadLink() {
   return absl::FailedPreconditionError(absl::StrCat(options.source_config, " leads to cluster ",
                                                     source->metadata().cluster_id, ", but the link's source is ",
                                                     link.link.source_cluster));
-}
-
-std::string SomeNames(const std::vector<std::string>& names) {
-  constexpr ptrdiff_t kShown = 20;
-  const ptrdiff_t shown = std::min(std::ssize(names), kShown), more = std::ssize(names) - shown;
-  if (names.empty()) return "none";
-  return absl::StrJoin(names.begin(), names.begin() + shown, ", ") +
-         (more > 0 ? absl::StrCat(" and ", more, " more") : "");
 }
 
 void AddLink(CLI::App& app, Environment& env, Run& run) {
@@ -304,8 +264,8 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
                     "Accept groups with members at the source; they read some records again");
   promote->add_flag("-f,--force", o->force, "Accept groups that continue at a later offset here than at the source");
   promote->add_option("--max-lag", o->max_lag, "Refuse if the copy is more records behind; default: 1000000");
-  AddLinkTime(promote, "--settle", &o->settle, "How long the source must not grow");
-  AddLinkTime(promote, "--wait", &o->wait, "Give up after this time");
+  AddTimeOption(promote, "--settle", &o->settle, "How long the source must not grow");
+  AddTimeOption(promote, "--wait", &o->wait, "Give up after this time");
   CLI::App* failover = add("failover", kLinkWrites | kLinkBrokers, &FailOverLink,
                            "Make the topics writable without the source; uncopied records are lost");
   failover->add_flag("-f,--force", o->force, "Also stale topics, which may hold deleted keys");

@@ -8,6 +8,7 @@
 
 #include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/cli/links/stored_link.h"
+#include "broker/tools/cli/long_commands.h"
 #include "coordinator/cli/environment.h"
 
 namespace synod::cli {
@@ -30,8 +31,7 @@ struct LinkCommand {
   // With the metadata of all topics. Null if the verb does not need them.
   std::unique_ptr<BrokerConnections> local = nullptr, source = nullptr;
 
-  // One line of output, or with --json an object with `kind` and `message`.
-  void Say(const char* kind, const std::string& message) const;
+  void Say(const char* kind, const std::string& message) const { cli::Say(env, kind, message); }
   // Also checks that `source` is the link's.
   absl::StatusOr<StoredLink> ReadLink();
 };
@@ -40,8 +40,5 @@ absl::Status CreateLink(LinkCommand& command);    // create.cc
 absl::Status PromoteLink(LinkCommand& command);   // promote.cc
 absl::Status FailOverLink(LinkCommand& command);  // promote.cc
 absl::Status RewindLink(LinkCommand& command);    // rewind.cc
-
-// "a, b, c and 7 more"
-std::string SomeNames(const std::vector<std::string>& names);
 
 }  // namespace synod::cli

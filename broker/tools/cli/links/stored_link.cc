@@ -5,10 +5,7 @@
 
 #include "broker/cluster/store.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/tools/cli/cluster_acl.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/cli/exit_code.h"
-#include "coordinator/cli/format.h"
 
 namespace synod::cli {
 namespace {
@@ -16,12 +13,6 @@ namespace {
 namespace cluster = broker::cluster;
 
 constexpr int kLinkConflictsMax = 50;  // leaders write the same znodes
-
-absl::Status LinkZnodeStatus(const client::Error& error, std::string_view path) {
-  if (error.ok()) return absl::OkStatus();
-  return {ExitCodeOf(error) == kExitRefused ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
-          ErrorText(error, path)};
-}
 
 bool FillsTransaction(const std::vector<client::Operation>& operations) {
   size_t bytes = 0;
@@ -49,28 +40,6 @@ absl::StatusOr<std::vector<std::string>> StoredLink::Select(const std::vector<st
   std::erase_if(selected,
                 [&](const std::string& topic) { return !names.empty() && std::ranges::count(names, topic) == 0; });
   return selected;
-}
-
-absl::StatusOr<std::vector<client::ListEntry>> LinkStore::Children(std::string_view path) {
-  std::vector<client::ListEntry> entries;
-  client::ListOptions options;
-  options.with_data = options.with_stat = true;
-  const auto add = [&entries](client::Listing& page) {
-    entries.insert(entries.end(), page.entries.begin(), page.entries.end());
-    return true;
-  };
-  const auto listed = client_.ListAll(std::string(path), options, add, client::ReadStrength::kLinearizable);
-  if (!listed.ok() && listed.error().code != client::ErrorCode::kNoNode) return LinkZnodeStatus(listed.error(), path);
-  if (std::ranges::any_of(entries, &client::ListEntry::denied))
-    return absl::PermissionDeniedError("an ACL hides a child of " + std::string(path) + "; check --auth");
-  return entries;
-}
-
-absl::StatusOr<std::optional<client::NodeValue>> LinkStore::Get(std::string_view path) {
-  auto node = client_.Get(std::string(path), client::ReadStrength::kLinearizable);
-  if (node.ok()) return std::optional(*node);
-  if (node.error().code == client::ErrorCode::kNoNode) return std::optional<client::NodeValue>();
-  return LinkZnodeStatus(node.error(), path);
 }
 
 absl::StatusOr<std::map<std::string, StoredLink>> LinkStore::ReadAll() {
@@ -110,16 +79,6 @@ absl::StatusOr<StoredLink> LinkStore::Read(const std::string& name) {
                              " does not exist; see `synod link list`, with the brokers' chroot in --servers");
 }
 
-absl::Status LinkStore::Commit(std::vector<client::Operation> operations) {
-  const auto acl = ClusterAcl::Read(client_);
-  if (!acl.ok()) return LinkZnodeStatus(acl.error(), cluster::kLinksPath);
-  const auto outcome = client_.Multi(acl->Apply(std::move(operations)));
-  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
-  if (error.code == client::ErrorCode::kBadVersion)
-    return absl::AbortedError("the link has changed meanwhile; run the command again");
-  return LinkZnodeStatus(error, cluster::kLinksPath);
-}
-
 // An attached topic is read-only from its transaction on. If the command ends early, the rest are conflicts.
 absl::Status LinkStore::Create(const StoredLink& link) {
   const client::CreateOptions if_missing{.on_existing = client::OnExisting::kKeep};
@@ -128,11 +87,11 @@ absl::Status LinkStore::Create(const StoredLink& link) {
       client::Operation::Create(std::string(cluster::kLinkedTopicsPath), "", if_missing),
       client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link))};
   for (const auto& [name, topic] : link.topics) {
-    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {})));
+    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
     operations.push_back(
         client::Operation::Create(cluster::LinkedTopicPath(topic.id), cluster::EncodeLinkedTopic(topic)));
   }
-  return Commit(std::move(operations));
+  return Commit(std::move(operations), "the link");
 }
 
 absl::Status LinkStore::Change(const std::string& name, const std::vector<std::string>& topics, const TopicEdit& edit,
@@ -152,7 +111,7 @@ absl::Status LinkStore::Change(const std::string& name, const std::vector<std::s
     if (next == topics.size() && edit_link != nullptr) edit_link(&link.link);
     operations.push_back(
         client::Operation::Set(cluster::LinkPath(name), cluster::EncodeLink(link.link), link.link.version));
-    absl::Status status = Commit(std::move(operations));
+    absl::Status status = Commit(std::move(operations), "the link");
     if (absl::IsAborted(status) && ++conflicts < kLinkConflictsMax) continue;
     if (!status.ok() || next == topics.size()) return status;
     done = next;
@@ -162,11 +121,11 @@ absl::Status LinkStore::Change(const std::string& name, const std::vector<std::s
 absl::Status LinkStore::Delete(const StoredLink& link) {
   std::vector<client::Operation> operations;
   for (const auto& [name, topic] : link.topics) {
-    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {})));
+    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
     operations.push_back(client::Operation::Delete(cluster::LinkedTopicPath(topic.id), topic.version));
   }
   operations.push_back(client::Operation::Delete(cluster::LinkPath(link.name), link.link.version));
-  return Commit(std::move(operations));
+  return Commit(std::move(operations), "the link");
 }
 
 }  // namespace synod::cli

@@ -1,5 +1,5 @@
 // What a linked leader concludes from answers that a healthy Synod source never gives.
-#include "broker/links/cursor.h"
+#include "broker/links/cursor/cursor.h"
 
 #include <gtest/gtest.h>
 

@@ -150,6 +150,8 @@ TEST(BrokerConfig, EveryHonouredKeyChangesItsOption) {
       {"auto.leader.rebalance.enable=false", [](const BrokerConfig& c) { return !c.options.auto_leader_rebalance; }},
       {"leader.imbalance.check.interval.seconds=9",
        [](const BrokerConfig& c) { return c.options.leader_rebalance_interval == absl::Seconds(9); }},
+      {"synod.deleted.topic.retention.ms=0",
+       [](const BrokerConfig& c) { return c.options.deleted_topic_retention == absl::ZeroDuration(); }},
       {"synod.link.config.dir=/links", [](const BrokerConfig& c) { return c.link_config_dir == "/links"; }},
       {"synod.link.sync.interval.ms=1000",
        [](const BrokerConfig& c) { return c.options.link_sync_interval == absl::Seconds(1); }},

@@ -31,7 +31,8 @@ class CompletionTest : public CliTest {
 TEST_F(CompletionTest, OffersCommandsAtEveryDepthAndTheirOptions) {
   EXPECT_THAT(Completions(env_, {}, "e"), ElementsAre("exists", "ephemerals", "export", "elect", "ensemble"));
   EXPECT_THAT(Completions(env_, {"ensemble"}, "s"), ElementsAre("status", "set-address", "snapshot"));
-  EXPECT_THAT(Completions(env_, {"--timeout", "get", "--json", "topic"}, "re"), ElementsAre("rebalance", "recover"));
+  EXPECT_THAT(Completions(env_, {"--timeout", "get", "--json", "topic"}, "re"),
+              ElementsAre("rebalance", "recover", "restore"));
   EXPECT_THAT(Completions(env_, {"topic", "acl"}, ""), ElementsAre("add", "remove", "list"));
   EXPECT_THAT(Completions(env_, {"nonsense"}, ""), IsEmpty());
   EXPECT_EQ(AfterTab("consume orders --unt"), "consume orders --until-end ");

@@ -28,8 +28,6 @@ class Cursor {
     kFindStart,   // ListOffsets for the earliest offset
     kFetch,       // from FetchOffset()
   };
-  // TransactionTable takes markers for committed if over 1,024 others follow, and two appends can be unreplicated.
-  static constexpr int kMarkersPerAppend = 500;
 
   // `last` is the batch with which the log ends, if it has one.
   Cursor(const cluster::LinkedPartition& stored, std::optional<BatchHeader> last, const LocalLog& log);

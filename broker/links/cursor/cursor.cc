@@ -1,4 +1,4 @@
-#include "broker/links/cursor.h"
+#include "broker/links/cursor/cursor.h"
 
 #include <algorithm>
 #include <utility>
@@ -121,7 +121,7 @@ LinkFault Cursor::OnRecords(const LocalLog& log, int64_t source_end, int64_t ask
   LinkFault fault;
   std::optional<BatchHeader> batch;
   int64_t expected = log.end;
-  for (int markers = 0; markers < kMarkersPerAppend; rest.remove_prefix(batch->size_bytes())) {
+  for (int markers = 0; markers < cluster::kMarkersPerAppend; rest.remove_prefix(batch->size_bytes())) {
     fault = ReadSourceBatch(rest, &batch);
     if (!batch.has_value() || batch->next_offset() > source_end) break;
     if (!verified_ && batch->next_offset() >= log.end) fault = CompareLast(*batch);

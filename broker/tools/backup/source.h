@@ -1,0 +1,60 @@
+// The cluster as a backup sees it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/statusor.h"
+#include "broker/tools/backup/format.h"
+
+namespace synod::topic_backup {
+
+struct SampledPartition {
+  int64_t start = -1, end = -1;  // -1: its leader has not told
+  broker::LeaderEpoch epoch;
+};
+
+struct SampledTopic {
+  broker::TopicId id;  // empty before Kafka 2.8
+  int32_t replicas = 0;
+  std::map<std::string, std::string> settings;
+  std::vector<SampledPartition> partitions;
+  GroupOffsets groups;
+  absl::Status problem;  // why nothing but its id is known
+};
+
+struct Sample {
+  std::string cluster_id;
+  std::map<std::string, SampledTopic> topics;
+  std::set<std::string> groups;  // those whose offsets were read, if they have any or not
+  absl::Status group_problem;    // why others may be missing
+};
+
+// Every call blocks, and concerns only the selected topics.
+class Source {
+ public:
+  struct Wish {
+    broker::TopicPartition name;
+    broker::LeaderEpoch epoch;
+    int64_t offset = 0;
+  };
+  using Take = absl::FunctionRef<void(size_t wish, const absl::StatusOr<std::string_view>& records)>;
+
+  virtual ~Source() = default;
+  // Reads the groups' offsets before the ends, so that a restored group skips nothing (P3). It asks for `groups` even
+  // if no broker lists them.
+  virtual absl::StatusOr<Sample> TakeSample(const std::set<std::string>& groups) = 0;
+  virtual absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds() = 0;
+  // Where that leader epoch ends; -1: the leader does not know.
+  virtual absl::StatusOr<int64_t> EndOfEpoch(const broker::TopicPartition& partition, broker::LeaderEpoch epoch) = 0;
+  // Asks the leaders of the last sample, as a read_uncommitted consumer. Returns whether it had to wait for a quota.
+  virtual bool Fetch(std::span<const Wish> wishes, Take take) = 0;
+};
+
+}  // namespace synod::topic_backup

@@ -1,0 +1,168 @@
+#include "broker/tools/cli/backup/cluster_source.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "broker/tools/cli/backup/call_all.h"
+#include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/links/queries.h"
+
+namespace synod::cli {
+namespace {
+
+using topic_backup::Sample;
+
+constexpr int32_t kBackupFetchBytes = 8 << 20;
+constexpr int32_t kBackupPartitionBytes = 2 << 20;
+constexpr int32_t kThrottleMsMax = 10'000;
+
+}  // namespace
+
+absl::StatusOr<std::map<std::string, broker::TopicId>> ClusterSource::TopicIds() {
+  SYNOD_RETURN_IF_ERROR(brokers_.Refresh());
+  std::map<std::string, broker::TopicId> ids;
+  for (const auto& [name, topic] : brokers_.metadata().topics) {
+    if (selection_.HasTopic(name)) ids[name] = IdOfTopic(topic);
+  }
+  return ids;
+}
+
+absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& groups) {
+  SYNOD_ASSIGN_OR_RETURN(const auto ids, TopicIds());
+  Sample sample{.cluster_id = brokers_.metadata().cluster_id};
+  for (const auto& [name, id] : ids) {
+    topic_backup::SampledTopic& topic = sample.topics[name];
+    topic.id = id;
+    topic.problem = Describe(name, brokers_.metadata().topics.at(name), &topic);
+  }
+  ReadGroups(groups, &sample);
+  ReadOffsets(&sample);
+  return sample;
+}
+
+absl::Status ClusterSource::Describe(const std::string& name, const kafka::Topic& topic,
+                                     topic_backup::SampledTopic* sampled) {
+  if (topic.error_code != 0) return kafka::Refusal("Metadata", topic.error_code);
+  if (topic.partitions.empty() || topic.partitions.begin()->first != 0 ||
+      topic.partitions.rbegin()->first + 1 != std::ssize(topic.partitions))
+    return absl::UnavailableError("the cluster does not list all of its partitions");
+  const absl::StatusOr<kafka::Settings> settings = SettingsOf(brokers_, name);
+  if (!settings.ok())
+    return {settings.status().code(), absl::StrCat("DescribeConfigs for ", settings.status().message())};
+  for (const auto& [key, setting] : *settings) {
+    const bool wanted = setting.is_own || std::ranges::count(broker::cluster::CopiedSettings(), key) > 0;
+    if (wanted && setting.value.has_value() && !key.ends_with(".throttled.replicas"))
+      sampled->settings[key] = *setting.value;
+  }
+  sampled->replicas = INT16_MAX;
+  for (const auto& [index, partition] : topic.partitions) {
+    // The fewest, because a partition that is being moved has more.
+    sampled->replicas = std::min(sampled->replicas, static_cast<int32_t>(partition.replicas.size()));
+    sampled->partitions.push_back({.epoch = broker::LeaderEpoch(partition.leader_epoch)});
+  }
+  return absl::OkStatus();
+}
+
+void ClusterSource::ReadGroups(std::set<std::string> unlisted, Sample* sample) {
+  for (const auto& [id, address] : brokers_.metadata().brokers) {
+    const absl::StatusOr<kafka::ListedGroups> listed = brokers_.Ask(id, &kafka::ListGroups);
+    sample->group_problem.Update(listed.status());
+    for (const auto& [name, group] : listed.value_or(kafka::ListedGroups())) {
+      unlisted.erase(name);
+      sample->group_problem.Update(ReadGroup(id, name, sample));
+    }
+  }
+  // Each was deleted, or has no coordinator now.
+  for (const std::string& name : unlisted) {
+    const auto found =
+        brokers_.AskAny([&name](auto& to) { return kafka::FindCoordinator(to, kafka::CoordinatorType::kGroup, name); });
+    if (!found.ok()) return sample->group_problem.Update(found.status());
+    sample->group_problem.Update(found->error_code != 0 ? kafka::Refusal("group " + name, found->error_code)
+                                                        : ReadGroup(found->id, name, sample));
+  }
+}
+
+absl::Status ClusterSource::ReadGroup(int32_t coordinator, const std::string& group, Sample* sample) {
+  SYNOD_ASSIGN_OR_RETURN(auto found, brokers_.Ask(coordinator, [&group](auto& to) {
+    return kafka::FetchCommitted(to, {&group, 1});
+  }));
+  kafka::Committed& committed = found[group];
+  // A share group has no such offsets.
+  if (committed.error_code != 0 && committed.error_code != Code(broker::ErrorCode::kGroupIdNotFound))
+    return kafka::Refusal("group " + group, committed.error_code);
+  for (const auto& [partition, error] : committed.errors) {
+    if (sample->topics.contains(partition.topic)) return kafka::Refusal("group " + group, error);
+  }
+  sample->groups.insert(group);
+  for (const auto& [partition, offset] : committed.offsets) {
+    if (sample->topics.contains(partition.topic))
+      sample->topics[partition.topic].groups[group][partition.partition] = {offset, committed.metadata[partition]};
+  }
+  return absl::OkStatus();
+}
+
+void ClusterSource::ReadOffsets(Sample* sample) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : sample->topics) {
+    if (topic.problem.ok()) names.push_back(name);
+  }
+  for (const auto& [leader, led] : brokers_.ByLeader(PartitionsOfTopics(brokers_, names))) {
+    const Offsets starts = OffsetsFromLeaders(brokers_, led, kafka::kEarliest).value_or(kafka::ListedOffsets()).offsets;
+    const Offsets ends = OffsetsFromLeaders(brokers_, led, kafka::kLatest).value_or(kafka::ListedOffsets()).offsets;
+    for (const TopicPartition& name : led) {
+      if (!starts.contains(name) || !ends.contains(name) || starts.at(name) < 0 || ends.at(name) < starts.at(name) ||
+          ends.at(name) > broker::cluster::kSourceOffsetMax)
+        continue;
+      topic_backup::SampledPartition& partition = sample->topics[name.topic].partitions[name.partition];
+      partition.start = starts.at(name);
+      partition.end = ends.at(name);
+    }
+  }
+}
+
+absl::StatusOr<int64_t> ClusterSource::EndOfEpoch(const TopicPartition& partition, broker::LeaderEpoch epoch) {
+  SYNOD_ASSIGN_OR_RETURN(const broker::cluster::LogPosition end, EndOfLeaderEpoch(brokers_, partition, epoch));
+  return end.offset;
+}
+
+bool ClusterSource::Fetch(std::span<const Wish> wishes, Take take) {
+  std::map<int32_t, broker::protocol::FetchRequest> requests;
+  std::map<int32_t, std::map<TopicPartition, size_t>> open;  // by leader
+  std::map<std::pair<int32_t, std::string>, size_t> places;  // of the topics in their requests
+  for (size_t i = 0; i < wishes.size(); ++i) {
+    const TopicPartition& name = wishes[i].name;
+    const int32_t leader = brokers_.LeaderOf(name);
+    open[leader][name] = i;
+    broker::protocol::FetchRequest& request = requests[leader];
+    request.max_bytes = kBackupFetchBytes;
+    const auto [place, added] = places.try_emplace({leader, name.topic}, request.topics.size());
+    if (added) request.topics.push_back({.topic = name.topic});
+    request.topics[place->second].partitions.push_back({.partition = name.partition,
+                                                        .current_leader_epoch = wishes[i].epoch.value(),
+                                                        .fetch_offset = wishes[i].offset,
+                                                        .partition_max_bytes = kBackupPartitionBytes});
+  }
+  int32_t throttle_ms = 0;
+  CallAll(brokers_, requests, {11, 12},
+          [&](int32_t leader, const absl::StatusOr<broker::protocol::FetchResponse>& response) {
+            absl::Status status = response.status();
+            if (status.ok() && response->error_code != 0) status = kafka::Refusal("Fetch", response->error_code);
+            if (!status.ok()) {
+              for (const auto& [name, i] : open[leader]) take(i, status);
+              return;
+            }
+            throttle_ms = std::max(throttle_ms, response->throttle_time_ms);
+            for (const auto& topic : response->responses) {
+              for (const auto& answer : topic.partitions) {
+                const auto asked = open[leader].extract({topic.topic, answer.partition_index});
+                if (asked.empty()) continue;
+                answer.error_code != 0 ? take(asked.mapped(), kafka::Refusal("Fetch", answer.error_code))
+                                       : take(asked.mapped(), answer.records.value_or(""));
+              }
+            }
+          });
+  absl::SleepFor(absl::Milliseconds(std::min(throttle_ms, kThrottleMsMax)));
+  return throttle_ms > 0;
+}
+
+}  // namespace synod::cli

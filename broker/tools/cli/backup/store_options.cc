@@ -1,0 +1,46 @@
+#include "broker/tools/cli/backup/store_options.h"
+
+#include <algorithm>
+
+#include "absl/time/clock.h"
+#include "broker/tools/cli/log_position.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+
+namespace synod::cli {
+
+CLI::Option* StoreOptions::AddTo(CLI::App* verb) {
+  verb->add_option("STORE", location, "A directory, or s3://BUCKET/PREFIX")->required();
+  verb->add_option("--store-config", config_file, "For a bucket: its endpoint and keys")->type_name("FILE");
+  const auto parse = [this](std::string& text) -> std::string {
+    if (to_time_ms = ParseMoment(text); to_time_ms.has_value()) return "";
+    const absl::StatusOr<LogPosition> position = ParseLogPosition(text, absl::Now());
+    if (!position.ok() || position->kind != LogPosition::Kind::kTime)
+      return "\"" + text + "\" is not a time such as 2026-03-01T14:30:00Z or -2h";
+    to_time_ms = position->value;
+    return "";
+  };
+  return verb->add_option("--to-time")
+      ->description("Use the newest restore point up to this time, such as 2026-03-01T14:30:00Z or -2h")
+      ->type_name("TIME")
+      ->check(CLI::Validator(parse, ""));
+}
+
+absl::StatusOr<std::vector<topic_backup::PointName>> StoreOptions::Points(stores::ObjectStore* store) const {
+  SYNOD_ASSIGN_OR_RETURN(std::vector<topic_backup::PointName> points, topic_backup::ListPoints(store));
+  if (points.empty()) return absl::NotFoundError(location + " has no restore point of `synod topic backup`");
+  const int64_t first_ms = points.front().time_ms;
+  std::erase_if(points, [this](const auto& point) { return point.time_ms > to_time_ms.value_or(INT64_MAX); });
+  if (!points.empty()) return points;
+  return absl::NotFoundError("--to-time " + WallTime(*to_time_ms) + " is before the oldest restore point, " +
+                             WallTime(first_ms));
+}
+
+int StoreOptions::Run(Environment& env, const std::function<int(stores::ObjectStore*, Interrupts&)>& action) const {
+  Interrupts interrupts;
+  const auto store = stores::OpenStore(location, config_file, [&interrupts] { return interrupts.interrupted(); });
+  return store.ok() ? action(store->get(), interrupts) : env.UsageError(std::string(store.status().message()));
+}
+
+}  // namespace synod::cli

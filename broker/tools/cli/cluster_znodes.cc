@@ -1,0 +1,72 @@
+#include "broker/tools/cli/cluster_znodes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/cluster/features.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/cluster_acl.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/cli/exit_code.h"
+#include "coordinator/cli/format.h"
+
+namespace synod::cli {
+namespace {
+
+absl::Status ClusterZnodeStatus(const client::Error& error, std::string_view path) {
+  if (error.ok()) return absl::OkStatus();
+  return {ExitCodeOf(error) == kExitRefused ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable,
+          ErrorText(error, path)};
+}
+
+}  // namespace
+
+absl::StatusOr<std::vector<client::ListEntry>> ClusterZnodes::Children(std::string_view path) {
+  std::vector<client::ListEntry> entries;
+  client::ListOptions options;
+  options.with_data = options.with_stat = true;
+  const auto add = [&entries](client::Listing& page) {
+    entries.insert(entries.end(), page.entries.begin(), page.entries.end());
+    return true;
+  };
+  const auto listed = client_.ListAll(std::string(path), options, add, client::ReadStrength::kLinearizable);
+  if (!listed.ok() && listed.error().code != client::ErrorCode::kNoNode)
+    return ClusterZnodeStatus(listed.error(), path);
+  if (std::ranges::any_of(entries, &client::ListEntry::denied))
+    return absl::PermissionDeniedError("an ACL hides a child of " + std::string(path) + "; check --auth");
+  return entries;
+}
+
+absl::StatusOr<std::optional<client::NodeValue>> ClusterZnodes::Get(std::string_view path) {
+  auto node = client_.Get(std::string(path), client::ReadStrength::kLinearizable);
+  if (node.ok()) return std::optional(*node);
+  if (node.error().code == client::ErrorCode::kNoNode) return std::optional<client::NodeValue>();
+  return ClusterZnodeStatus(node.error(), path);
+}
+
+absl::Status ClusterZnodes::Commit(std::vector<client::Operation> operations, const std::string& subject) {
+  const auto acl = ClusterAcl::Read(client_);
+  if (!acl.ok()) return ClusterZnodeStatus(acl.error(), subject);
+  const auto outcome = client_.Multi(acl->Apply(std::move(operations)));
+  const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+  if (error.code == client::ErrorCode::kBadVersion)
+    return absl::AbortedError(subject + " has changed meanwhile; run the command again");
+  return ClusterZnodeStatus(error, subject);
+}
+
+absl::StatusOr<bool> ClusterZnodes::HasFeature(std::string_view feature) {
+  SYNOD_ASSIGN_OR_RETURN(const auto node, Get(broker::cluster::kFeaturesPath));
+  const auto enabled = broker::cluster::DecodeFeatures(node.has_value() ? node->data.value_or("") : "");
+  return enabled.ok() && enabled->contains(feature);
+}
+
+absl::Status ClusterZnodes::CheckClusterId(const std::string& id) {
+  SYNOD_ASSIGN_OR_RETURN(const auto node, Get(broker::cluster::kClusterIdPath));
+  if (node.has_value() && broker::cluster::DecodeClusterId(node->data.value_or("")).value_or("") == id)
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the brokers do not belong to the ensemble of --servers; give it their zookeeper.connect, including the chroot");
+}
+
+}  // namespace synod::cli

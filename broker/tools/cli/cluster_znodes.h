@@ -1,0 +1,34 @@
+// Reads and changes the brokers' znodes for a command.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "coordinator/client/blocking.h"
+
+namespace synod::cli {
+
+// Every call blocks, and reads linearizably.
+class ClusterZnodes {
+ public:
+  explicit ClusterZnodes(client::BlockingClient* client) : client_(*client) {}
+
+  // nullopt: there is no such znode.
+  absl::StatusOr<std::optional<client::NodeValue>> Get(std::string_view path);
+  // With their data and Stat; none if there is no such znode.
+  absl::StatusOr<std::vector<client::ListEntry>> Children(std::string_view path);
+  // One multi, whose new znodes get the brokers' ACL. Aborted: somebody else has changed `subject`.
+  absl::Status Commit(std::vector<client::Operation> operations, const std::string& subject);
+
+  absl::StatusOr<bool> HasFeature(std::string_view feature);
+  // --brokers may name another cluster than --servers.
+  absl::Status CheckClusterId(const std::string& id);
+
+ private:
+  client::BlockingClient& client_;
+};
+
+}  // namespace synod::cli

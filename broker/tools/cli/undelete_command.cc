@@ -1,0 +1,278 @@
+#include "broker/tools/cli/undelete_command.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <ostream>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/time/clock.h"
+#include "broker/cluster/stored_config.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/cluster_znodes.h"
+#include "broker/tools/cli/quarantined_topics.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_random.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/format.h"
+#include "coordinator/cli/json_output.h"
+#include "coordinator/client/stream_loop.h"
+
+namespace synod::cli {
+namespace {
+
+namespace cluster = broker::cluster;
+
+constexpr absl::Duration kUndeletePoll = absl::Milliseconds(100);
+
+struct UndeleteOptions {
+  std::string name, id, as;
+  bool partial = false;
+};
+
+struct DeletedTopic : cluster::Tombstone {
+  broker::TopicId id;
+
+  client::Operation Write() const {
+    return client::Operation::Set(cluster::TombstonePath(id), cluster::EncodeTombstone(*this), version);
+  }
+};
+
+// Whether an undelete of it has registered the topic, which may have been deleted again.
+absl::StatusOr<bool> WasUndeleted(ClusterZnodes& znodes, const cluster::KeptTopic& kept) {
+  if (kept.new_id.empty()) return false;
+  SYNOD_ASSIGN_OR_RETURN(const auto topic, znodes.Get(cluster::TopicPath(kept.new_name)));
+  SYNOD_ASSIGN_OR_RETURN(const auto tombstone, znodes.Get(cluster::TombstonePath(kept.new_id)));
+  return tombstone.has_value() || (topic.has_value() && RegisteredTopicId(topic->data.value_or("")) == kept.new_id);
+}
+
+// Oldest first. An empty `name` or `id` matches all.
+absl::StatusOr<std::vector<DeletedTopic>> ReadDeletedTopics(ClusterZnodes& znodes, const std::string& name,
+                                                            const std::string& id) {
+  SYNOD_ASSIGN_OR_RETURN(const auto nodes, znodes.Children(cluster::kTombstonesPath));
+  std::vector<DeletedTopic> topics;
+  for (const client::ListEntry& node : nodes) {
+    DeletedTopic topic{cluster::DecodeTombstone(node.data.value_or("")).value_or(cluster::Tombstone()), {}};
+    topic.version = node.stat->version;
+    if (!topic.kept.has_value() || !broker::TopicId::Parse(node.name, &topic.id) ||
+        (!name.empty() && topic.topic != name) || (!id.empty() && node.name != id))
+      continue;
+    SYNOD_ASSIGN_OR_RETURN(const bool done, WasUndeleted(znodes, *topic.kept));
+    if (!done) topics.push_back(std::move(topic));
+  }
+  std::ranges::sort(topics, {}, &DeletedTopic::deleted_ms);
+  return topics;
+}
+
+absl::Status ListDeletedTopics(Environment& env, ClusterZnodes& znodes) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<DeletedTopic> topics, ReadDeletedTopics(znodes, "", ""));
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "ID", "PARTITIONS", "DELETED", "KEPT UNTIL"}};
+  for (const DeletedTopic& topic : topics) {
+    if (env.settings.json) {
+      env.io.out << JsonText({{"topic", topic.topic},
+                              {"id", topic.id.ToString()},
+                              {"partitions", topic.kept->partitions},
+                              {"deleted_ms", topic.deleted_ms},
+                              {"kept_until_ms", topic.kept->until_ms}})
+                 << std::endl;
+    }
+    rows.push_back({topic.topic, topic.id.ToString(), absl::StrCat(topic.kept->partitions), WallTime(topic.deleted_ms),
+                    WallTime(topic.kept->until_ms)});
+  }
+  if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows) << std::flush;
+  if (topics.empty()) env.Notice("the brokers keep no deleted topic; --servers must include the brokers' chroot");
+  return absl::OkStatus();
+}
+
+// It names the new id in the tombstone, waits until the brokers report their replicas under that id, and adopts them.
+// Each step can be repeated.
+class Undeletion {
+ public:
+  Undeletion(Environment* env, ClusterZnodes* znodes, DeletedTopic topic, bool partial)
+      : env_(*env), znodes_(*znodes), topic_(std::move(topic)), kept_(*topic_.kept), partial_(partial) {}
+
+  absl::Status Run(const std::string& name) {
+    if (!kept_.new_id.empty() && !name.empty() && name != kept_.new_name)
+      return absl::FailedPreconditionError("it is already being undeleted as " + kept_.new_name + "; leave out --as");
+    const bool begins = kept_.new_id.empty();
+    if (begins) kept_.new_name = name.empty() ? topic_.topic : name;
+    SYNOD_ASSIGN_OR_RETURN(const bool resumes, CheckName());
+    if (begins) {
+      SYNOD_RETURN_IF_ERROR(AwaitReports(topic_.id).status());
+      do {
+        std::ranges::generate(kept_.new_id.bytes, [] { return static_cast<uint8_t>(SystemRandom()); });
+      } while (kept_.new_id.ToString().starts_with('-'));
+      SYNOD_RETURN_IF_ERROR(znodes_.Commit({topic_.Write()}, "the deleted topic " + topic_.topic));
+    }
+    SYNOD_ASSIGN_OR_RETURN(QuarantinedTopic reported, AwaitReports(kept_.new_id));
+    SYNOD_RETURN_IF_ERROR(AddEmptyReplicas(&reported));
+    SYNOD_ASSIGN_OR_RETURN(const auto floor, znodes_.Get(cluster::kEpochFloorPath));
+    reported.epoch_floor =
+        static_cast<int32_t>(cluster::DecodeNumber(floor ? floor->data.value_or("") : "").value_or(0));
+    for (auto& multi : AdoptionOf(reported, cluster::EncodeConfig(cluster::ToStoredConfig(kept_.config)), resumes))
+      SYNOD_RETURN_IF_ERROR(znodes_.Commit(std::move(multi), "the topic " + kept_.new_name));
+    const JsonValue json = {{"topic", kept_.new_name}, {"id", kept_.new_id.ToString()}, {"undeleted", true}};
+    const std::string text =
+        absl::StrCat("Undeleted ", topic_.topic, kept_.new_name == topic_.topic ? "" : " as " + kept_.new_name);
+    env_.io.out << (env_.settings.json ? JsonText(json) : env_.Shown(text)) << std::endl;
+    env_.Notice("the groups' offsets were deleted with the topic; restart its producers before they write to it");
+    return absl::OkStatus();
+  }
+
+ private:
+  // Returns whether an interrupted undelete holds the name.
+  absl::StatusOr<bool> CheckName() {
+    cluster::Tombstone trial = topic_;
+    trial.kept->new_id = topic_.id;
+    const absl::Status valid = cluster::DecodeTombstone(cluster::EncodeTombstone(trial)).status();
+    if (!valid.ok()) return absl::InvalidArgumentError(absl::StrCat("--as ", kept_.new_name, ": ", valid.message()));
+    if (kept_.new_name.starts_with("__") && kept_.new_name != topic_.topic)
+      return absl::InvalidArgumentError("--as " + kept_.new_name + ": names that begin with __ are reserved");
+    SYNOD_ASSIGN_OR_RETURN(const auto node, znodes_.Get(cluster::TopicPath(kept_.new_name)));
+    if (!node.has_value()) return false;
+    if (node->data == AdoptionPlaceholder({kept_.new_name, kept_.new_id})) return true;
+    return absl::AlreadyExistsError(
+        "topic " + kept_.new_name + " exists; " +
+        (kept_.new_id.empty() ? "choose another name with --as" : "delete it, and run this command again"));
+  }
+
+  absl::StatusOr<QuarantinedTopic> ReadReports(const broker::TopicId& id, int32_t* readable) {
+    QuarantinedTopic topic{.name = kept_.new_name, .id = id, .partition_count = kept_.partitions};
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> brokers, BrokersBelow(cluster::kQuarantinePath));
+    for (const int32_t broker : brokers) {
+      SYNOD_ASSIGN_OR_RETURN(const auto node, znodes_.Get(cluster::QuarantineReportPath(broker::BrokerId(broker), id)));
+      if (node.has_value()) AddQuarantineReport(broker, node->data.value_or(""), &topic);
+    }
+    *readable = 0;
+    for (const auto& [index, replicas] : topic.partitions) {
+      for (const QuarantinedReplica& replica : replicas) *readable += replica.end_offset >= 0 ? 1 : 0;
+    }
+    return topic;
+  }
+
+  absl::StatusOr<std::vector<int32_t>> BrokersBelow(std::string_view path) {
+    SYNOD_ASSIGN_OR_RETURN(const auto nodes, znodes_.Children(path));
+    std::vector<int32_t> brokers;
+    for (const client::ListEntry& node : nodes) {
+      if (int32_t id = 0; absl::SimpleAtoi(node.name, &id)) brokers.push_back(id);
+    }
+    return brokers;
+  }
+
+  // Waits for all replicas, until --timeout has passed without another.
+  absl::StatusOr<QuarantinedTopic> AwaitReports(const broker::TopicId& id) {
+    absl::Duration deadline;
+    for (int32_t most = -1, readable = 0;; absl::SleepFor(kUndeletePoll)) {
+      SYNOD_ASSIGN_OR_RETURN(QuarantinedTopic topic, ReadReports(id, &readable));
+      if (readable >= std::max(kept_.replicas, 1) && topic.MissingPartitions() == 0) return topic;
+      if (readable > most) deadline = client::MonotonicNow() + env_.settings.timeout;
+      most = std::max(most, readable);
+      if (env_.interrupted()) return absl::CancelledError("interrupted; run the command again to go on");
+      if (client::MonotonicNow() < deadline) continue;
+      if (readable == 0)
+        return absl::FailedPreconditionError("no broker reports a replica of " + topic_.topic +
+                                             ": they are stopped, or have given them up for lack of space");
+      const std::string lack =
+          absl::StrCat("the brokers report ", readable, " of the ", kept_.replicas, " replicas of ", topic_.topic,
+                       ", and ", topic.MissingPartitions(), " partitions have none");
+      if (!partial_)
+        return absl::FailedPreconditionError(lack + "; start all brokers, or add --partial, which can lose records");
+      if (id != topic_.id) env_.Notice(lack);
+      return topic;
+    }
+  }
+
+  // Keeps the replication factor. These count as older than any log, so they copy the leader's.
+  absl::Status AddEmptyReplicas(QuarantinedTopic* topic) {
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> brokers, BrokersBelow(cluster::kBrokerIdsPath));
+    for (auto& [index, replicas] : topic->partitions) {
+      for (size_t i = 0; i < brokers.size() && std::ssize(replicas) < kept_.replicas / kept_.partitions; ++i) {
+        const int32_t broker = brokers[(index + i) % brokers.size()];
+        if (std::ranges::count(replicas, broker, &QuarantinedReplica::broker) == 0)
+          replicas.push_back({.broker = broker, .last_epoch = -2});
+      }
+      if (std::ssize(replicas) < kept_.replicas / kept_.partitions && index == topic->partitions.begin()->first)
+        env_.Notice("too few brokers are running, so the topic gets fewer replicas than it had");
+    }
+    return absl::OkStatus();
+  }
+
+  Environment& env_;
+  ClusterZnodes& znodes_;
+  DeletedTopic topic_;
+  cluster::KeptTopic& kept_;  // of topic_
+  const bool partial_;
+};
+
+absl::Status Undelete(Environment& env, ClusterZnodes& znodes, const UndeleteOptions& o) {
+  if (o.name.empty()) return ListDeletedTopics(env, znodes);
+  SYNOD_ASSIGN_OR_RETURN(std::vector<DeletedTopic> topics, ReadDeletedTopics(znodes, o.name, o.id));
+  if (topics.empty())
+    return absl::NotFoundError(
+        "the brokers keep no deleted topic " + o.name + (o.id.empty() ? "" : " with ID " + o.id) +
+        "; `synod topic undelete` lists those that they keep, and `synod topic restore` reads a backup");
+  if (topics.size() > 1)
+    return absl::FailedPreconditionError(absl::StrCat(topics.size(), " deleted topics were named ", o.name,
+                                                      "; choose one with --id, from `synod topic undelete`"));
+  return Undeletion(&env, &znodes, std::move(topics.front()), o.partial).Run(o.as);
+}
+
+}  // namespace
+
+void AddUndeleteVerb(CLI::App& topic, Environment& env, Run& run) {
+  const auto o = std::make_shared<UndeleteOptions>();
+  CLI::App* verb = topic.add_subcommand(
+      "undelete", "Bring back a recently deleted topic with its records and configs, or list them");
+  CLI::Option* name =
+      verb->add_option("TOPIC", o->name, "Its name; without one, list the topics that can be undeleted");
+  verb->add_option("--as", o->as, "Give it this name instead")->type_name("NAME")->needs(name);
+  verb->add_option("--id", o->id, "Topic ID, if several deleted topics had this name")->needs(name);
+  verb->add_flag("--partial", o->partial, "Proceed even if some replicas are missing; records can be lost")
+      ->needs(name);
+  verb->callback([o, &env, &run] {
+    run = [o, &env] {
+      client::BlockingClient* const client = o->name.empty() ? env.Reader() : env.Session();
+      if (client == nullptr) return kExitUsage;
+      ClusterZnodes znodes(client);
+      const absl::Status status = Undelete(env, znodes, *o);
+      return status.ok() ? kExitOk : env.Fail(status);
+    };
+  });
+}
+
+int PurgeDeletedTopic(Environment& env, const std::string& name, const std::string& id, bool force) {
+  ClusterZnodes znodes(env.Session());
+  auto topics = name.empty() ? std::vector<DeletedTopic>() : ReadDeletedTopics(znodes, name, id);
+  if (!topics.ok()) return env.Fail(topics.status());
+  if (topics->empty()) {
+    return env.Refuse(absl::StrCat("no topic ", name, id.empty() ? "" : " with ID ", id,
+                                   " is in quarantine, or kept after its deletion; see `synod topic quarantine` and "
+                                   "`synod topic undelete`"));
+  }
+  if (env.io.in_is_terminal && !force && !env.Confirm("Erase the records of the deleted topic " + name + " now?"))
+    return env.Refuse("nothing was erased");
+  for (DeletedTopic& topic : *topics) {
+    const cluster::KeptTopic kept = *std::exchange(topic.kept, std::nullopt);
+    std::vector<client::Operation> writes;
+    if (!kept.new_id.empty()) writes = PurgeOf({kept.new_name, kept.new_id}, topic.deleted_ms);
+    writes.push_back(topic.Write());
+    if (const absl::Status status = znodes.Commit(std::move(writes), "the deleted topic " + name); !status.ok())
+      return env.Fail(status);
+    const JsonValue json = {{"topic", name}, {"id", topic.id.ToString()}, {"purged", true}};
+    env.io.out << (env.settings.json ? JsonText(json) : env.Shown("Purged " + name)) << std::endl;
+  }
+  return kExitOk;
+}
+
+int64_t KeptUntilMs(Environment& env, const broker::TopicId& id) {
+  client::BlockingClient* const client = env.Reader();
+  if (client == nullptr) return 0;
+  const auto node = client->Get(cluster::TombstonePath(id), client::ReadStrength::kLinearizable);
+  const auto tombstone = cluster::DecodeTombstone(node.ok() ? node->data.value_or("") : "");
+  return tombstone.ok() && tombstone->kept.has_value() ? tombstone->kept->until_ms : 0;
+}
+
+}  // namespace synod::cli

@@ -1,0 +1,69 @@
+// For how long the controller has the replicas of a deleted topic kept (B30).
+#include <gtest/gtest.h>
+
+#include "broker/cluster/features.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "tests/unit/broker/controller/small_cluster.h"
+
+namespace synod::broker::controller {
+namespace {
+
+class TopicDeletionTest : public ::testing::Test {
+ protected:
+  void Delete(bool with_feature) {
+    cluster_.Start(1);
+    cluster_.CreateTopic("t", {{1}, {1}});
+    const cluster::Features features = with_feature ? cluster::SupportedFeatures() : cluster::Features();
+    Put(cluster::KnownBrokerPath(BrokerId(1)), cluster::EncodeKnownBroker({"", features}));
+    Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"retention.ms", "5"}, {"unknown", "x"}}));
+    cluster_.RunFor(absl::Seconds(1));
+    id_ = cluster_.broker(1).image.topic("t")->id;
+    cluster_.DeleteTopic("t");
+    cluster_.RunFor(absl::Seconds(1));
+  }
+  void Put(const std::string& path, const std::string& data) {
+    cluster::Write write = cluster::Write::Put(path, data);
+    write.make_parents = true;
+    cluster_.ensemble.Commit({write});
+  }
+  cluster::Tombstone Stored() {
+    return *cluster::DecodeTombstone(cluster_.ensemble.Get(cluster::TombstonePath(id_))->data);
+  }
+
+  SmallCluster cluster_;
+  TopicId id_;
+};
+
+TEST_F(TopicDeletionTest, B30ATopicIsKeptForAnHourWithItsSettings) {
+  Delete(/*with_feature=*/true);
+  EXPECT_EQ(Stored().kept, (cluster::KeptTopic{Stored().deleted_ms + 3'600'000, 2, 2, {{"retention.ms", "5"}}}));
+  cluster_.RunFor(absl::Minutes(59));
+  EXPECT_TRUE(Stored().kept.has_value());
+  cluster_.RunFor(absl::Minutes(2));
+  EXPECT_FALSE(Stored().kept.has_value());
+}
+
+TEST_F(TopicDeletionTest, B30AnUndeleteThatHasBegunDoesNotExpire) {
+  Delete(/*with_feature=*/true);
+  cluster::Tombstone tombstone = Stored();
+  tombstone.kept->new_id = TopicId{{7}};
+  tombstone.kept->new_name = "u";
+  Put(cluster::TombstonePath(id_), cluster::EncodeTombstone(tombstone));
+  cluster_.RunFor(absl::Minutes(62));
+  EXPECT_EQ(Stored(), tombstone);
+}
+
+TEST_F(TopicDeletionTest, B30NothingIsKeptWhileABrokerLacksTheFeature) {
+  Delete(/*with_feature=*/false);
+  EXPECT_FALSE(Stored().kept.has_value());
+}
+
+TEST_F(TopicDeletionTest, B30NothingIsKeptWithATimeOfZero) {
+  cluster_.options.deleted_topic_retention = absl::ZeroDuration();
+  Delete(/*with_feature=*/true);
+  EXPECT_FALSE(Stored().kept.has_value());
+}
+
+}  // namespace
+}  // namespace synod::broker::controller

@@ -1,0 +1,348 @@
+// Backs up, prunes and restores a cluster in memory, through a store that fails at every call in turn.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+
+#include "broker/tools/backup/writer.h"
+#include "tests/support/memory_store.h"
+#include "tests/unit/broker/tools/backup/fake_cluster.h"
+
+namespace synod::topic_backup {
+namespace {
+
+using ::testing::Contains;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+constexpr absl::Duration kTestKeep = absl::Hours(3);
+
+absl::Status GoOn(uint64_t) { return absl::OkStatus(); }
+
+absl::StatusOr<FakeLogs> RestoreInto(ObjectStore* store, const TopicCopy& copy, FakeLogs* logs) {
+  logs->resize(copy.partitions.size());
+  const auto target = [logs](const std::vector<Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
+    return ApplyAppends(appends, logs);
+  };
+  SYNOD_RETURN_IF_ERROR(Restore(store, copy, target, &GoOn));
+  return *logs;
+}
+
+// It checks every point after every change of the store.
+class Backups {
+ public:
+  Backups() {
+    store.on_change = [this](const std::string& name) { Judge(name); };
+    cluster.Create("a", 2).Write(0, 5);
+    cluster.topics["a"].Write(1, 3);
+    cluster.Create("b", 1).Write(0, 2);
+  }
+
+  std::unique_ptr<Writer> NewWriter(bool full = false) {
+    return std::make_unique<Writer>(
+        &cluster, &store, &cluster, ++seeds_,
+        Writer::Options{.keep = kTestKeep, .full = full, .chunk_bytes = 200, .buffer_bytes = 300});
+  }
+  // Until nothing is left to copy. Returns the notes and problems.
+  std::vector<std::string> BackUp(Writer* with = nullptr) {
+    std::vector<std::string> said;
+    for (int round = 0; round < 100; ++round) {
+      cluster.Pass(absl::Milliseconds(1));
+      history_[cluster.WallMillis()] = cluster.topics;
+      const absl::StatusOr<Writer::Result> result = (with == nullptr ? writer.get() : with)->Round(absl::Seconds(2));
+      if (result.status().message() == "injected") continue;
+      if (!result.ok()) return {std::string(result.status().message())};
+      for (const auto* lines : {&result->notes, &result->problems})
+        said.insert(said.end(), lines->begin(), lines->end());
+      if (!result->timed_out) return said;
+    }
+    ADD_FAILURE() << "the backup does not end";
+    return said;
+  }
+  void PruneAll() {
+    const auto prune = [this] {
+      return Prune(&store, cluster.WallMillis() - absl::ToInt64Milliseconds(kTestKeep), [] { return false; });
+    };
+    ASSERT_TRUE(prune().ok() || prune().ok());
+  }
+  Point Newest() {
+    stores::MemoryStore plain;
+    plain.objects = store.objects;
+    return *ReadPoint(&plain, ListPoints(&plain)->back());
+  }
+  void ExpectCurrent() {
+    const Point point = Newest();
+    EXPECT_THAT(point.unfinished, IsEmpty());
+    ASSERT_EQ(point.topics.size(), cluster.topics.size());
+    for (const auto& [name, copy] : point.topics)
+      EXPECT_EQ(history_.at(copy.sampled_ms).at(name).logs, cluster.topics.at(name).logs) << name;
+  }
+
+  FakeCluster cluster;
+  stores::MemoryStore store;
+  std::unique_ptr<Writer> writer = NewWriter();
+  bool exact = true;  // false: the copy may have batches that the cluster has compacted
+
+ private:
+  void Judge(const std::string& changed) {
+    if (store.objects.contains(changed) && changed.starts_with(kChunkFolder)) return;
+    stores::MemoryStore plain;
+    plain.objects = store.objects;
+    for (const PointName& name : ListPoints(&plain).value_or(std::vector<PointName>())) {
+      if (store.objects.contains(changed) && name.ToString() != changed) continue;
+      const absl::StatusOr<Point> point = ReadPoint(&plain, name);
+      ASSERT_EQ(point.status(), absl::OkStatus());
+      for (const auto& [topic, copy] : point->topics) {
+        FakeLogs logs;
+        ASSERT_EQ(RestoreInto(&plain, copy, &logs).status(), absl::OkStatus()) << "P1, P4: after " << changed;
+        EXPECT_TRUE(!exact || logs == history_.at(copy.sampled_ms).at(topic).logs)
+            << "P2: " << topic << " in " << name.ToString();
+      }
+    }
+  }
+
+  uint64_t seeds_ = 0;
+  std::map<int64_t, std::map<std::string, FakeTopic>> history_;  // by the time of each sample
+};
+
+void LiveThroughADay(Backups* b) {
+  std::map<std::string, FakeTopic>& topics = b->cluster.topics;
+  const std::function<void()> steps[] = {
+      [&] { topics["a"].Write(0, 4); },
+      [&] { topics["a"].logs[0].StartAt(11), topics["a"].logs[1].StartAt(6), ++topics["a"].epoch; },
+      [&] { b->cluster.Create("b", 2).Write(1, 3, "another life"); },
+      [&] { b->writer = b->NewWriter(), topics["a"].logs.emplace_back(), topics["a"].Write(2, 2); },
+      [&] { topics["a"].Write(0, 3), topics["a"].logs[0].StartAt(22); },
+      [&] { topics.erase("b"); }};
+  b->BackUp();
+  for (const auto& step : steps) {
+    step();
+    for (int i = 0; i < 2; ++i) {
+      b->cluster.Pass(absl::Minutes(50));
+      b->BackUp();
+      b->PruneAll();
+    }
+    b->ExpectCurrent();
+  }
+}
+
+// P1, P2, P4
+TEST(TopicBackup, EveryPointCanBeRestoredWhicheverCallFails) {
+  Backups whole;
+  LiveThroughADay(&whole);
+  EXPECT_LT(whole.store.Names(kPointFolder).size(), 8u) << "nothing was pruned";
+  for (int64_t call = 0; call < 2 * whole.store.calls && !HasFailure(); ++call) {
+    SCOPED_TRACE(call);
+    Backups backups;
+    backups.store.failing_call = call / 2;
+    backups.store.failure_takes_effect = call % 2 == 1;
+    LiveThroughADay(&backups);
+  }
+}
+
+// P4
+TEST(TopicBackup, TwoWritersThatPruneAndPauseOnlyWasteSpace) {
+  for (uint64_t seed = 1; seed <= 20 && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    Random random(seed);
+    Backups backups;
+    std::unique_ptr<Writer> writers[] = {backups.NewWriter(), backups.NewWriter()};
+    backups.cluster.on_fetch = [&] { random.OneIn(4) ? backups.PruneAll() : void(); };
+    for (int step = 0; step < 25; ++step) {
+      FakeTopic& topic = backups.cluster.topics["a"];
+      topic.Write(0, 1);
+      if (random.OneIn(3)) topic.logs[0].StartAt(topic.logs[0].end - 3), topic.logs[1].StartAt(6);
+      std::unique_ptr<Writer>& writer = writers[random.OneIn(4) ? 1 : 0];
+      if (random.OneIn(6)) writer = backups.NewWriter(/*full=*/random.OneIn(2));
+      backups.cluster.Pass(absl::Minutes(random.Between(1, 70)));
+      backups.BackUp(writer.get());
+      backups.ExpectCurrent();
+    }
+  }
+}
+
+TEST(TopicBackup, DeletedRecordsAndLeftoversLeaveTheStore) {
+  Backups backups;
+  backups.BackUp();
+  for (const char* folder : {kChunkFolder, kPointFolder})
+    backups.store.objects[backups.store.Names(folder)[0] + ".tmp-a1B2c3"];
+  backups.store.objects["chunks/notes.txt"];
+  backups.cluster.topics.erase("b");
+  for (FakeLog& log : backups.cluster.topics["a"].logs) log.StartAt(log.end);
+  for (int i = 0; i < 6; ++i) {
+    backups.cluster.Pass(absl::Minutes(50));
+    backups.BackUp();
+    backups.PruneAll();
+  }
+  EXPECT_EQ(backups.store.Names(kChunkFolder), std::vector<std::string>{"chunks/notes.txt"});
+  EXPECT_EQ(backups.store.Names(kPointFolder).size(), 5u) << "those within the time, and one before it";
+}
+
+TEST(TopicBackup, ALongFirstCopyResumesWhereItWasKilled) {
+  Backups backups;
+  backups.cluster.topics["a"].Write(0, 30);
+  backups.store.on_change = nullptr;
+  for (int i = 0; i < 30 && (i == 0 || !backups.Newest().unfinished.empty()); ++i)
+    ASSERT_EQ(backups.NewWriter()->Round(absl::Seconds(3)).status(), absl::OkStatus());
+  EXPECT_EQ(backups.Newest().topics.at("a").LiveOffsets(), 76);
+  EXPECT_GT(backups.store.Names(kPointFolder).size(), 3u);
+}
+
+// P3
+TEST(TopicBackup, GroupOffsetsAreClampedAndOutlastAnUnreadableGroup) {
+  Backups backups;
+  backups.cluster.topics["a"].groups["g"] = {{0, {4, "kept"}}, {1, {99}}, {7, {1}}};
+  backups.BackUp();
+  const GroupOffsets expected = {{"g", {{0, {4, "kept"}}, {1, {6}}}}};
+  EXPECT_EQ(backups.Newest().topics.at("a").groups, expected);
+  backups.cluster.topics["a"].groups.clear();
+  backups.cluster.group_problem = absl::UnavailableError("no coordinator");
+  EXPECT_THAT(backups.BackUp(), Contains(HasSubstr("no coordinator")));
+  EXPECT_EQ(backups.Newest().topics.at("a").groups, expected);
+  backups.cluster.group_problem = absl::OkStatus();
+  backups.BackUp();
+  EXPECT_THAT(backups.Newest().topics.at("a").groups, IsEmpty()) << "the group was deleted";
+}
+
+TEST(TopicBackup, ATopicWithoutALeaderKeepsItsEntryAndHoldsUpNoOther) {
+  Backups backups;
+  backups.BackUp();
+  const int64_t before_ms = backups.Newest().topics.at("a").sampled_ms;
+  backups.cluster.topics["a"].leaderless = {1};
+  for (auto& [name, topic] : backups.cluster.topics) topic.Write(0, 1);
+  EXPECT_THAT(backups.BackUp(), Contains("a-1: it has no leader that responds"));
+  EXPECT_EQ(backups.Newest().OldestMs(), before_ms);
+  EXPECT_EQ(backups.Newest().topics.at("b").LiveOffsets(), 6);
+}
+
+// P2
+TEST(TopicBackup, RecordsThatTheClusterLostBeginANewCopy) {
+  for (const int written : {0, 1, 3}) {
+    Backups backups;
+    backups.BackUp();
+    FakeTopic& topic = backups.cluster.topics["a"];
+    topic.logs[0].batches.erase(10);
+    topic.logs[0].end = 8;
+    ++topic.epoch;
+    topic.Write(0, written, "after an unclean election");
+    backups.BackUp();
+    backups.BackUp();
+    backups.ExpectCurrent();
+  }
+}
+
+// P2
+TEST(TopicBackup, ATopicThatIsReplacedDuringARoundIsLeftOut) {
+  Backups backups;
+  backups.BackUp();
+  backups.cluster.topics["b"].Write(0, 1);
+  backups.cluster.on_fetch = [&] { backups.cluster.Create("b", 1).Write(0, 9, "another life"); };
+  backups.BackUp();
+  EXPECT_FALSE(backups.Newest().topics.contains("b"));
+}
+
+// P2
+TEST(TopicBackup, ATombstoneThatMayHaveBeenMissedBeginsANewCopy) {
+  for (const int minutes : {1, 40}) {
+    Backups backups;
+    backups.exact = false;
+    FakeTopic& topic = backups.cluster.topics["b"];
+    topic.settings = {{"cleanup.policy", "compact"}, {"delete.retention.ms", "3600000"}};
+    backups.BackUp();
+    topic.Write(0, 3);
+    topic.logs[0].batches.erase(2);
+    topic.logs[0].batches.erase(6);
+    backups.cluster.Pass(absl::Minutes(minutes));
+    backups.BackUp();
+    backups.BackUp();
+    FakeLogs logs;
+    ASSERT_EQ(RestoreInto(&backups.store, backups.Newest().topics.at("b"), &logs).status(), absl::OkStatus());
+    EXPECT_EQ(logs[0].end, 10);
+    EXPECT_EQ(logs[0].batches.contains(2), minutes == 1);
+  }
+}
+
+TEST(TopicBackup, RecordsThatExpireFirstAreCounted) {
+  Backups backups;
+  backups.BackUp();
+  backups.cluster.topics["b"].Write(0, 5);
+  backups.cluster.topics["b"].logs[0].StartAt(9);
+  EXPECT_THAT(backups.BackUp(), Contains(HasSubstr("5 offsets were deleted before")));
+  EXPECT_EQ(backups.Newest().topics.at("b").missed, 5);
+}
+
+// P6
+TEST(TopicBackup, ACorruptBatchAnotherClusterAndAnEmptiedStoreAreNoticed) {
+  Backups backups;
+  backups.BackUp();
+  backups.store.objects.clear();
+  backups.BackUp();
+  backups.ExpectCurrent();
+  backups.cluster.topics["b"].Write(0, 1);
+  backups.cluster.topics["b"].logs[0].batches[6].back() ^= 1;
+  EXPECT_THAT(backups.BackUp(), Contains("b-0: the leader's batch at offset 4 is corrupt"));
+  backups.cluster.cluster_id = "two";
+  EXPECT_THAT(backups.BackUp(), Contains(HasSubstr("holds backups of cluster one")));
+}
+
+// P5
+TEST(TopicBackup, ARestoreThatFailsAtAnyCallGoesOnWithoutRepeatingABatch) {
+  Backups backups;
+  backups.cluster.topics["a"].logs[0].StartAt(3);
+  backups.BackUp();
+  const TopicCopy copy = backups.Newest().topics.at("a");
+  int failures = 0;
+  for (int failing = 0; failures == failing; ++failing) {
+    FakeLogs logs(2);
+    int calls = 0;
+    const auto fails = [&] { return calls++ == failing; };
+    const auto target = [&](const std::vector<Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
+      if (fails()) return absl::UnavailableError("not sent");
+      std::vector<int64_t> ends = ApplyAppends(appends, &logs);
+      if (fails()) return absl::UnavailableError("not answered");
+      return ends;
+    };
+    failures += Restore(&backups.store, copy, target, &GoOn).ok() ? 0 : 1;
+    backups.store.failing_call = backups.store.calls + failing / 2;
+    RestoreInto(&backups.store, copy, &logs).IgnoreError();
+    backups.store.failing_call = -1;
+    ASSERT_EQ(RestoreInto(&backups.store, copy, &logs).status(), absl::OkStatus());
+    EXPECT_EQ(logs, backups.cluster.topics["a"].logs);
+  }
+  EXPECT_GT(failures, 6);
+}
+
+// P6
+TEST(TopicBackup, DamageIsReportedWithTheObjectsName) {
+  Backups backups;
+  backups.BackUp();
+  stores::MemoryStore& store = backups.store;
+  const PointName newest = backups.Newest().name;
+  const auto verify = [&]() -> absl::Status {
+    SYNOD_ASSIGN_OR_RETURN(const Point point, ReadPoint(&store, newest));
+    for (const auto& [name, copy] : point.topics) SYNOD_RETURN_IF_ERROR(Verify(&store, copy, &GoOn));
+    return absl::OkStatus();
+  };
+  std::vector<std::string> names = store.Names(kChunkFolder);
+  names.push_back(newest.ToString());
+  for (size_t i = 0; i < names.size(); ++i) {
+    const std::string intact = store.objects.at(names[i]);
+    std::vector<std::string> damaged = {store.objects.at(names[(i + 1) % names.size()]), intact + "x"};
+    for (size_t at = 0; at < intact.size(); ++at) {
+      damaged.push_back(intact.substr(0, at));
+      damaged.emplace_back(intact)[at] ^= static_cast<char>(1 << at % 8);
+    }
+    for (const std::string& bytes : damaged) {
+      store.objects[names[i]] = bytes;
+      const absl::Status status = verify();
+      ASSERT_TRUE(absl::IsDataLoss(status) && status.message().find(names[i]) != std::string::npos) << status;
+    }
+    store.objects.erase(names[i]);
+    EXPECT_EQ(verify(), absl::DataLossError("memory/" + names[i] + " is missing"));
+    store.objects[names[i]] = intact;
+  }
+  EXPECT_EQ(verify(), absl::OkStatus());
+}
+
+}  // namespace
+}  // namespace synod::topic_backup
