@@ -40,25 +40,49 @@ function(synod_install_sample source directory name)
   endif()
 endfunction()
 
+# The unit synod-ROLE of a server.
+macro(synod_install_server name config)
+  set(role ${name})
+  set(program synod-${name})
+  set(start "Type=notify
+ExecStart=\"${bindir}/${program}\" \"${configdir}/${config}\"
+# Reopens the log file and reloads the TLS stores. The configuration is read only at the start.
+ExecReload=/bin/kill -HUP $MAINPID")
+  synod_install_template(systemd/synod.service.in "${synod_full_unitdir}/${program}.service")
+endmacro()
+
+# The unit synod-SUBJECT-backup, which runs `synod VERB` with the VARIABLE of backup.env.
+macro(synod_install_backup subject verb variable)
+  set(role ${subject}-backup)
+  set(program synod)
+  set(start "Type=exec
+EnvironmentFile=${configdir}/backup.env
+ExecStart=\"${bindir}/synod\" ${verb} --follow $${variable}")
+  synod_install_template(systemd/synod.service.in "${synod_full_unitdir}/synod-${role}.service")
+endmacro()
+
 macro(synod_install_services)
   set(bindir "${synod_full_bindir}")
   set(configdir "${synod_full_sysconfdir}/synod")
   synod_install_sample(zoo.cfg "${configdir}" zoo.cfg)
   synod_install_sample(server.properties "${configdir}" server.properties)
+  synod_install_sample(backup.env "${configdir}" backup.env)
   synod_install_sample(logrotate "${synod_full_sysconfdir}/logrotate.d" synod)
 
-  set(role coordinator)
   set(description "Synod coordination server")
-  set(config zoo.cfg)
   set(after network-online.target)
-  synod_install_template(systemd/synod.service.in "${synod_full_unitdir}/synod-coordinator.service")
+  synod_install_server(coordinator zoo.cfg)
 
   # After a coordinator on the same machine, so that the broker also stops first; it does not require one.
-  set(role broker)
   set(description "Synod broker for Kafka clients")
-  set(config server.properties)
   set(after "network-online.target synod-coordinator.service")
-  synod_install_template(systemd/synod.service.in "${synod_full_unitdir}/synod-broker.service")
+  synod_install_server(broker server.properties)
+
+  set(after "${after} synod-broker.service")
+  set(description "Continuous backup of Synod's topics")
+  synod_install_backup(topic "topic backup" TOPIC_BACKUP)
+  set(description "Continuous backup of a Synod ensemble")
+  synod_install_backup(ensemble backup ENSEMBLE_BACKUP)
 endmacro()
 
 # Both files hold relative paths only, so the installed tree can be moved.

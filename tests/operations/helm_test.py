@@ -5,13 +5,14 @@ import signal
 import sys
 import time
 
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.operations.machines import helm, set_up_system
 from tests.operations.pods import NAMES, Release, render
 
 EVERYTHING = {"backup.enabled": True, "backup.existingClaim": "backups", "monitoring.serviceMonitor": True,
               "monitoring.prometheusRule": True, "monitoring.labels.release": "prometheus", "broker.antiAffinity": "preferred",
-              "coordinator.config.snapCount": 10000000, "coordinator.podAnnotations.team": "core", "broker.storage.className": "fast"}
+              "coordinator.config.snapCount": 10000000, "coordinator.podAnnotations.team": "core", "broker.storage.className": "fast",
+              "continuousBackup.store": "s3://backups/prod", "continuousBackup.existingSecret": "store"}
 REPLICATION_FACTOR = r"broker.config.default\.replication\.factor"
 BALANCED = {"type": "LoadBalancer", "protocol": "PLAINTEXT", "host": "127.0.2.{id}"}
 ON_NODES = {"type": "NodePort", "protocol": "PLAINTEXT", "port": 9096, "nodePort": 30090}
@@ -25,8 +26,10 @@ def the_chart_renders_consistent_and_restricted_objects(_):
     manifests = render(EVERYTHING)
     check("\nsnapCount=10000000\n" in manifests["ConfigMap", "synod"]["data"]["zoo.cfg"], "a large number is not written in full")
     templates = {name: manifest["spec"].get("jobTemplate", manifest)["spec"]["template"] for (kind, name), manifest in manifests.items()
-                 if kind in ("StatefulSet", "Job", "CronJob")}
-    equal(len(templates), 5, "kinds of pod")
+                 if kind in ("StatefulSet", "Job", "CronJob", "Deployment")}
+    equal(len(templates), 6, "kinds of pod")
+    for container in templates["synod-continuous-backup"]["spec"]["containers"]:
+        check("/run/synod-secrets/store/store.properties" in run(*container["command"], code=2).stderr, "the command has a wrong option")
     for template in templates.values():
         check(template["spec"]["securityContext"]["runAsNonRoot"], "a pod may run as root")
         check(template["spec"]["containers"][0]["securityContext"]["readOnlyRootFilesystem"], "a root file system is writable")
@@ -55,7 +58,8 @@ def the_chart_renders_consistent_and_restricted_objects(_):
 def bad_values_are_refused_by_name(_):
     for key, value, message in (("image.repository", "", "image.repository"), ("coordinator.replicas", 0, "replicas"),
                                 ("coordinator.replica", 5, "replica"), ("coordinator.config.formWithoutPeers", True, "formWithoutPeers"),
-                                ("broker.replicas", 2, "default.replication.factor"), ("backup.enabled", True, "backup.existingClaim")):
+                                ("broker.replicas", 2, "default.replication.factor"), ("backup.enabled", True, "backup.existingClaim"),
+                                ("continuousBackup.store", "s3://b", "continuousBackup.existingSecret")):
         error = helm("template", values={key: value}, code=1)
         check(message in error, f"{key}={value}: {error}")
 

@@ -5,7 +5,8 @@ from tests import BUILD
 from tests.packaging import cluster_cases, manual_cases, service_cases, version_cases
 from tests.packaging.harness import COMMANDS, Suite, check, contains, equal, files_below, run, scratch
 
-UNITS = ("synod-coordinator.service", "synod-broker.service")
+UNITS = {"synod-coordinator.service": "notify", "synod-broker.service": "notify", "synod-topic-backup.service": "exec",
+         "synod-ensemble-backup.service": "exec"}
 
 
 def install(*options, **more):
@@ -42,9 +43,9 @@ def installing_again_keeps_an_edited_configuration(prefix):
 
 
 def systemd_accepts_the_units_and_rates_them_hardened(prefix):
-    for unit in UNITS:
+    for unit, kind in UNITS.items():
         path = prefix / "lib/systemd/system" / unit
-        contains(path.read_text(), "\nType=notify\n")
+        contains(path.read_text(), f"\nType={kind}\n")
         equal(run("systemd-analyze", "verify", "--recursive-errors=no", path, env={"MANPATH": prefix / "share/man"}), "")
         # An exposure of at most 2.0 out of 10.
         run("systemd-analyze", "security", "--offline=yes", "--threshold=20", path)

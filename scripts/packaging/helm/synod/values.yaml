@@ -112,6 +112,16 @@ backup:
   existingClaim: ""
   keep: 48
 
+# Backs up the topics and the ensemble to a bucket, continuously.
+continuousBackup:
+  # Such as s3://backups/prod; empty: off.
+  store: ""
+  # The Secret with the key store.properties.
+  existingSecret: ""
+  keep: 14d
+  # Further arguments of `synod topic backup`, such as [--every, 30s].
+  topicOptions: []
+
 # Both objects need the Prometheus Operator.
 monitoring:
   serviceMonitor: false
