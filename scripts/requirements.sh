@@ -51,4 +51,6 @@ grep -q ' lo$' /proc/net/if_inet6 2>/dev/null ||
 [[ -e /dev/loop-control ]] || lacks "/dev/loop-control is missing, and the tests of disk faults need loop devices; run modprobe loop"
 [[ -x $root/build/tools/helm/bin/helm ]] || command -v helm >/dev/null || command -v micromamba >/dev/null ||
   lacks "the tests of the chart need Helm; put helm (3.14 or later) or micromamba on PATH"
+[[ -x $root/build/tools/garage/bin/garage ]] || command -v garage >/dev/null || command -v micromamba >/dev/null ||
+  lacks "the tests of backups need Garage; put garage (2.0 or later) or micromamba on PATH"
 exit "$code"

@@ -37,8 +37,9 @@ if $everything; then
   phase "Debian packages" scripts/packages.sh build packaging tests checks
   phase "linters" scripts/lint.sh --install
   phase "Helm" scripts/helm.sh
+  phase "Garage" scripts/garage.sh
 else
-  echo "Left to .ci/run: the static checks, the sanitizers, and the suites that need root or Helm. The summary names those suites."
+  echo "Left to .ci/run: the static checks, the sanitizers, and the suites that need root, Helm or Garage. The summary names those suites."
   phase "Debian packages" scripts/packages.sh build packaging tests
 fi
 

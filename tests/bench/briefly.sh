@@ -17,4 +17,5 @@ run scripts/bench.sh import --znodes 10000 --rounds 1
 run scripts/bench.sh accounting --rounds 1 --seconds 1
 run scripts/bench.sh python --rounds 1 --seconds 1
 run scripts/bench.sh links --megabytes 200 --rounds 1 --seconds 2 --partitions 10
+run scripts/bench.sh topic_backup --megabytes 50 --rounds 1 --seconds 2 --every 1s
 run scripts/bench.sh console --topics 10 --groups 10 --records 1000 --rounds 1

@@ -1,13 +1,12 @@
-"""Moves a loaded Apache Kafka to Synod through a link, over TLS and SCRAM, while brokers of both sides are killed.
+"""Moves a loaded Apache Kafka to Synod through a link, over TLS and SCRAM, while brokers of both sides are killed. It also
+backs that Kafka up meanwhile, and restores it into an empty cluster.
 
 CI runs it with one Kafka 4.4 node. SYNOD_LINK_KAFKA=VERSION selects the full form: three nodes of that release, Kafka Streams and Spark.
 """
 import itertools
 import os
 import sys
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -18,6 +17,7 @@ from tests.harness.registries import java_class_path
 from tests.harness.servers import Process
 from tests.interop.kafka import drivers
 from tests.migration.link_sites import KAFKA, PASSWORD, SCRAM, KafkaSite, SynodSite, synod, wait
+from tests.migration.load import Load, librdkafka
 from tests.security.kafka_wire import Connection, errors
 
 FULL = os.environ.get("SYNOD_LINK_KAFKA")
@@ -42,48 +42,6 @@ def acls_at(port):
     found = Connection(port).ask("DescribeAcls", resource_type_filter=1, pattern_type_filter=1, operation=1, permission_type=1)
     return {(each["resource_type"], each["resource_name"], each["pattern_type"], acl["principal"], acl["operation"], acl["permission_type"])
             for each in found["resources"] for acl in each["acls"]}
-
-
-def librdkafka(site):
-    return drivers.Driver("librdkafka", [BIN / "kafka_driver", site.bootstrap()])
-
-
-class Load:
-    """Plain, compacted and transactional records, and which of them were acknowledged."""
-
-    def __init__(self, kafka):
-        self.orders, self.payments, self._stopped = [], [], threading.Event()
-        self._running = ThreadPoolExecutor().submit(self._run, librdkafka(kafka))
-
-    def _run(self, driver):
-        producer = None
-        for n in itertools.takewhile(lambda _: not self._stopped.wait(0.05), itertools.count()):
-            options = {"codec": drivers.CODECS[n % 5], "acks": "all", "idempotent": True}
-            orders = [{"key": f"k{i}", "value": f"order-{n}-{i}", "headers": {"trace": str(n)}} for i in range(20)]
-            rows = [{"key": f"k{(n + i) % 9}", "value": f"row-{n}" if i else None, "headers": {}} for i in range(3)]
-            try:
-                driver.ask("produce", topic="orders", partition=n % 3, records=orders, **options)
-                self.orders += [order["value"] for order in orders]
-                driver.ask("produce", topic="table", partition=0, records=rows, **options)
-                producer = producer or drivers.TransactionalProducer(driver, "pay")
-                value = f"commit-{n}" if n % 3 else f"abort-{n}"
-                producer.begin().send("payments", value, 0).send("payments", value, 1)
-                if n % 3:
-                    producer.commit()
-                    self.payments.append(value)
-                else:
-                    producer.abort()
-            except drivers.Refused:  # a broker is down for longer than the driver waits
-                producer = None
-        driver.end()
-
-    def advance(self):
-        goal = len(self.payments) + 5
-        wait(lambda: self._running.result() if self._running.done() else len(self.payments) >= goal, "the load goes on")
-
-    def stop(self):
-        self._stopped.set()
-        self._running.result()
 
 
 def count_with_streams(site, directory, first):
@@ -157,12 +115,31 @@ def compare(kafka, site, load):
     assert {record[0]: record for record in here.values()} == {record[0]: record for record in there.values()}
 
 
+def committed(site, group):
+    driver = librdkafka(site)
+    try:
+        return {index: offset for index, offset in enumerate(driver.ask("group_offsets", group=group, topic="orders", partitions=3))
+                if offset is not None and offset >= 0}
+    finally:
+        driver.end()
+
+
+def restore_elsewhere(kafka, backup, directory, load):
+    synod(*backup)
+    with SynodSite(directory, 22500, len(kafka.nodes)) as site:
+        site.synod("topic", "restore", backup[2], "--groups", "--execute")
+        compare(kafka, site, load)
+        for group in ("java", "librdkafka"):
+            assert committed(site, group) == committed(kafka, group) != {}
+
+
 def test_move_from_kafka(tmp_path):
     synod("certs", tmp_path / "tls", "--host", "localhost,127.0.0.1")
     with (KafkaSite(tmp_path / "kafka", FULL or KAFKA, 3 if FULL else 1, tmp_path / "tls/hosts/localhost/keystore.pem") as kafka,
           SynodSite(tmp_path / "synod", 21000, 3, SETTINGS) as site):
         fill(kafka)
-        load = Load(kafka)
+        load, follower = Load(kafka), Process("backup", tmp_path / "follower")
+        backup = ["topic", "backup", tmp_path / "store", "--command-config", site.links / "old.properties", "--timeout", "60s"]
         try:
             load.advance()
             wait(lambda: (0, 1) not in kafka.records("table"), "Kafka has compacted the table")
@@ -172,14 +149,18 @@ def test_move_from_kafka(tmp_path):
                 assert archive_with_spark(kafka, tmp_path / "spark")
             before = read_as_groups(kafka, 30)
             for number in list(kafka.nodes)[:2]:
+                follower.launch([BIN / "synod", *backup, "--follow", "--every", "500ms"])
                 load.advance()
                 site.kill_broker(victim := site.controller())
                 kafka.nodes[number].stop()
                 site.start_broker(victim)
                 kafka.start_broker(number)
                 kafka.wait_in_sync()
+                assert follower.running(), follower.log()
+                follower.stop()
             load.advance()
         finally:
+            follower.stop()
             load.stop()
         site.wait_healthy("old", 14 if FULL else 12)
         promote = ["link", "promote", "old", *site.source_file("admin", kafka.bootstrap())]
@@ -188,6 +169,7 @@ def test_move_from_kafka(tmp_path):
         print(site.synod(*promote, "--execute", *([] if FULL else ["--settle", "2s"])))
         print(f"promote took {time.monotonic() - began:.1f} s; {len(load.orders)} orders and {len(load.payments)} commits")
         compare(kafka, site, load)
+        restore_elsewhere(kafka, backup, tmp_path / "restored", load)
 
         assert acls_at(int(site.broker_host(1).split(":")[1])) == {acl for acl in ACLS if acl[0] != CLUSTER}, "and not the fence"
         login = ("security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=app", f"sasl.password={PASSWORD}",

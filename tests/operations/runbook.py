@@ -17,9 +17,9 @@ NAMES = [(f"host{number}", f"127.0.1.{number}") for number in range(1, 5)]
 TUNING = "preAllocSize=1024\ndiskReserveMb=4\nmaxSessionTimeout=6000\n"
 
 
-def read_page():
+def read_page(name="runbooks.md"):
     """The `sh` blocks of each section."""
-    sections = re.findall(r"^## (.*?)\n(.*?)(?=^## |\Z)", Path(ROOT, "docs", "runbooks.md").read_text(), re.M | re.S)
+    sections = re.findall(r"^## (.*?)\n(.*?)(?=^## |\Z)", Path(ROOT, "docs", name).read_text(), re.M | re.S)
     return {title: re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S) for title, text in sections}
 
 

@@ -1,0 +1,191 @@
+"""`synod topic undelete`, and `synod topic backup` and `restore` with a directory, as docs/topic_backup.md describes them."""
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests import BIN
+from tests.harness.pytest_suite import run_pytest
+from tests.interop.kafka import drivers
+from tests.migration.link_sites import SynodSite, synod, wait
+from tests.migration.load import librdkafka
+from tests.operations.restoring import flip_byte
+from tests.security.kafka_wire import Connection, errors
+
+CLUSTER_AUTHORIZATION_FAILED = 31
+
+
+@pytest.fixture(name="site", scope="module")
+def shared_site(tmp_path_factory):
+    with SynodSite(tmp_path_factory.mktemp("site") / "synod", 21000, 3, {"default.replication.factor": 3}) as site:
+        yield site
+
+
+def described(site, topic):
+    return json.loads(site.synod("--json", "topic", "describe", topic))
+
+
+def fill(site, topic):
+    """A start within a batch, an aborted transaction, and a partition whose records are all deleted."""
+    site.create(topic, 3, "retention.ms=123456789", "segment.bytes=1048576")
+    driver = librdkafka(site)
+    for partition, start in ((0, 3), (2, 10)):
+        site.produce(topic, range(10), "-p", str(partition), "-X", "linger.ms=200")
+        driver.ask("delete_records", topic=topic, partition=partition, offset=start)
+    producer = drivers.TransactionalProducer(driver, topic)
+    producer.begin().send(topic, "aborted", 1).abort()
+    producer.begin().send(topic, "committed", 1).commit()
+    driver.end()
+    wait(lambda: (1, 2) in site.records(topic, "read_committed") and described(site, topic)["partitions"][1]["end_offset"] == 4, "the markers")
+    return contents(site, topic)
+
+
+def contents(site, topic):
+    def ranges():
+        partitions = described(site, topic)["partitions"]
+        led = all("end_offset" in each and len(each["in_sync"]) == len(each["replicas"]) for each in partitions)
+        return led and [(each["first_offset"], each["end_offset"], len(each["replicas"])) for each in partitions]
+    wait(lambda: '"partitions"' in site.synod("--json", "topic", "describe", topic, code=None), f"{topic} is known")
+    return wait(ranges, f"{topic} is in sync"), site.records(topic), site.records(topic, "read_committed")
+
+
+def kept_files(site):
+    return [path for broker in site.broker_ids() for path in Path(site.broker_data(broker)).glob("quarantine/*")]
+
+
+def test_b30_a_deleted_topic_comes_back_beside_a_new_one_and_can_be_purged(site):
+    before = fill(site, "orders")
+    first_id = site.synod("get", "/brokers/topics/orders")
+    assert "brings it back until" in site.synod("topic", "delete", "orders")
+    site.create("orders")
+    site.produce("orders", ["new life"])
+    assert json.loads(site.synod("--json", "topic", "undelete"))["topic"] == "orders"
+    assert "--as" in site.synod("topic", "undelete", "orders", code=1)
+    assert "letters" in site.synod("topic", "undelete", "orders", "--as", "../up", code=1)
+    site.kill_broker(2)
+    site.start_broker(2)
+    site.wait_broker(2)
+    assert all("\nsynod_broker_quarantined_replicas 0\n" in site._page(broker, "metrics") for broker in site.broker_ids())
+    assert "no broker reports" in site.synod("topic", "quarantine")
+    site.synod("topic", "undelete", "orders", "--as", "orders-old")
+    assert contents(site, "orders-old") == before
+    assert described(site, "orders-old")["settings"] == {"retention.ms": "123456789", "segment.bytes": "1048576"}
+    assert json.loads(site.synod("get", "/brokers/topics/orders-old"))["topic_id"] != json.loads(first_id)["topic_id"]
+    site.produce("orders-old", ["next"], "-p", "2")
+    assert site.records("orders-old")[2, 10][1] == "next"
+    assert "keep no deleted topic" in site.synod("topic", "undelete", "orders", code=1)
+
+    for topic in ("orders", "orders-old"):
+        site.synod("topic", "delete", topic)
+        site.synod("topic", "purge", topic)
+    wait(lambda: not kept_files(site), "the files are erased")
+    assert "keep no deleted topic" in site.synod("topic", "undelete")
+
+
+def test_b30_an_undelete_waits_for_a_stopped_broker_unless_it_is_partial(site):
+    before = fill(site, "partial")
+    site.kill_broker(3, "TERM")
+    site.synod("topic", "delete", "partial")
+    wait(lambda: len(kept_files(site)) == 2, "the running brokers keep it")
+    quickly = ["--servers", site.hosts(), "--timeout", "3s", "topic", "undelete", "partial"]
+    assert "6 of the 9 replicas" in synod(*quickly, code=1)
+    site.start_broker(3)
+    site.synod("topic", "undelete", "partial")
+    assert contents(site, "partial") == before
+
+    site.synod("topic", "delete", "partial")
+    wait(lambda: len(kept_files(site)) == 3, "all brokers keep it")
+    site.kill_broker(3)
+    subprocess.run(["rm", "-r", Path(site.broker_data(3), "quarantine")], check=True)
+    site.start_broker(3)
+    wait(lambda: not site.synod("ls", "/synod/quarantine/3").strip(), "broker 3 reports the loss")
+    synod(*quickly, "--partial")
+    assert contents(site, "partial") == before, "with three replicas again"
+
+
+def test_p2_p3_a_restore_to_a_time_has_the_offsets_settings_and_groups(site, tmp_path):
+    before = fill(site, "ledger")
+    site.synod("group", "reset-offsets", "billing", "--topic", "ledger", "--to-latest", "--execute")
+    backup = ["topic", "backup", tmp_path / "store"]
+    assert "no topic matches" in site.synod(*backup, "--topics", "ledge", code=1)
+    first = json.loads(site.synod("--json", *backup, "--topics", "ledger").splitlines()[-1])["point_ms"]
+    site.produce("ledger", ["later"], "-p", "0")
+    after = contents(site, "ledger")
+    site.synod(*backup, "--topics", "ledger", "--metrics-file", tmp_path / "backup.prom")
+    listed = json.loads(synod("--json", *backup, "--list"))
+    assert (listed["points"], [topic["offsets"] for topic in listed["topics"]]) == (2, [12])
+    assert f"oldest_entry_timestamp_seconds {listed['oldest_entry_ms'] // 1000}\n" in (tmp_path / "backup.prom").read_text()
+    assert "Verified" in synod(*backup, "--verify")
+
+    restore = ["topic", "restore", tmp_path / "store"]
+    assert "these topics exist: ledger" in site.synod(*restore, "--execute", code=1)
+    assert "no restore point has" in site.synod(*restore, "ledgr", code=1)
+    assert "before the oldest" in site.synod(*restore, "--to-time=-1h", code=1)
+    earlier = [*restore, "ledger", "--as", "earlier", "--to-time", first, "--groups"]
+    assert "Nothing was changed" in site.synod(*earlier)
+    assert "earlier" not in site.synod("topic", "list")
+    assert "--config retention.ms=123456789" in site.synod(*earlier, "--execute")
+    assert contents(site, "earlier") == before
+    assert described(site, "earlier")["settings"].items() >= {"retention.ms": "-1", "segment.bytes": "1048576"}.items()
+    assert [site.synod("get", f"/consumers/billing/offsets/earlier/{index}").strip() for index in range(3)] == ["10", "4", "10"]
+
+    site.synod("topic", "delete", "ledger")
+    site.create("other")
+    site.synod(*backup, "--topics", "other")
+    site.synod(*restore, "ledger", "--keep-retention", "--execute")
+    assert contents(site, "ledger") == after
+    assert described(site, "ledger")["settings"]["retention.ms"] == "123456789"
+    site.produce("ledger", ["next"], "-p", "2")
+    assert site.records("ledger")[2, 10][1] == "next"
+
+
+def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path):
+    site.create("bulk", 2)
+    backup = ["topic", "backup", tmp_path]
+    for part in range(6):
+        site.produce("bulk", [f"{part}-{n:0500}" for n in range(1000)])
+        site.synod(*backup, "--topics", "bulk")
+    before = contents(site, "bulk")
+    damaged = sorted(tmp_path.glob("chunks/*/*"))[2]
+    flip_byte(damaged, 1000)
+    assert f"{damaged} is damaged" in synod(*backup, "--verify", code=1)
+    restore = ["topic", "restore", tmp_path, "bulk", "--as", "copy", "--execute"]
+    assert f"{damaged} is damaged" in site.synod(*restore, code=1)
+    assert len(site.records("copy")) == 2000
+    with pytest.raises(drivers.Refused, match="Not enough in-sync"):
+        site.produce("copy", ["early"], "-X", "enable.idempotence=false", "-X", "retries=0")
+    assert "being restored" in site.synod("topic", "alter", "copy", "--partitions", 3, code=1)
+
+    site.produce("bulk", ["in a later point"])
+    site.synod(*backup, "--topics", "bulk", "--full")
+    assert "Verified" in synod(*backup, "--verify")
+    assert "unfinished restore of something else" in site.synod(*restore, "--to-time", "2999-01-01", code=1)
+    flip_byte(damaged, 1000)
+    with subprocess.Popen([BIN / "synod", "--servers", site.hosts(), *restore], stdout=subprocess.PIPE, text=True) as running:
+        assert running.stdout.readline().startswith("Resume bulk as copy")
+        site.kill_broker(1, "STOP")
+        running.kill()
+    site.kill_broker(1)
+    site.start_broker(1)
+    site.synod(*restore, "--skip-existing")
+    assert contents(site, "copy") == before
+
+
+def test_p5_a_restore_needs_alter_on_the_cluster(tmp_path):
+    settings = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found": "true"}
+    with SynodSite(tmp_path / "synod", 22500, 1, settings) as site:
+        site.create("t")
+        site.synod("topic", "backup", tmp_path / "store")
+        broker = Connection(int(site.broker_host(1).split(":")[1]))
+        assert not errors(broker.ask("CreateAcls", creations=[{
+            "resource_type": 4, "resource_name": "kafka-cluster", "resource_pattern_type": 3, "principal": "User:ANONYMOUS", "host": "*",
+            "operation": 5, "permission_type": 3}]))
+        assert "authorization failed" in site.synod("topic", "restore", tmp_path / "store", "t", "--as", "u", code=1).lower()
+        records = [{"name": "t", "partition_data": [{"index": 0, "records": b"", "restore_start": 5}]}]
+        assert errors(broker.ask("Produce", 9, acks=-1, topic_data=records)) == {CLUSTER_AUTHORIZATION_FAILED}
+
+
+if __name__ == "__main__":
+    sys.exit(run_pytest(__file__))
