@@ -24,6 +24,8 @@
 #       measures the console's pages in Chromium, and the latency of the ensemble's writes during a search of a topic
 #   scripts/bench.sh links [--rows LIST] [--megabytes N] [--rounds N] [--help]
 #       compares a link's first copy from Apache Kafka with MirrorMaker's, and measures its lag and idle cost
+#   scripts/bench.sh topic_backup [--rows LIST] [--megabytes N] [--partitions N] [--help]
+#       compares a backup of a topic with a consumer and a restore with a producer, and measures their memory and effect on latency
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -33,6 +35,7 @@ case "${1:-}" in
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver slow_sync) ;;
   console) programs=(synod-coordinator synod-broker) ;;
   links) programs=(synod-coordinator synod-broker synod) ;;
+  topic_backup) programs=(synod-coordinator synod-broker synod kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
@@ -49,7 +52,7 @@ if [[ -z $bin ]]; then
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
 fi
-if [[ $which == disks || $which == console || $which == links ]]; then  # they share their clusters with the tests
+if [[ $which == disks || $which == console || $which == links || $which == topic_backup ]]; then  # they share their clusters with the tests
   SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec /usr/bin/python3 -B "scripts/bench/$which.py" "$@"
 fi
 python=python3
