@@ -8,6 +8,7 @@
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/topic_setting_table.h"
+#include "broker/cluster/undeletion.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -47,11 +48,6 @@ cluster::KeptTopic KeptTopicOf(const std::string& name, const cluster::ClusterIm
       kept.config[key] = value;
   }
   return kept;
-}
-
-// Until then some brokers may not have given their replicas the new id.
-bool IsBeingUndeleted(const cluster::KeptTopic& kept, const cluster::ClusterImage& image) {
-  return !kept.new_id.empty() && image.topic(kept.new_id, nullptr) == nullptr && !image.deleted(kept.new_id);
 }
 
 }  // namespace

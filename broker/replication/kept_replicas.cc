@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/undeletion.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
@@ -22,7 +23,7 @@ std::vector<Quarantine::Contents::key_type> NextToRelabel(const Quarantine::Cont
   std::vector<Quarantine::Contents::key_type> keys;
   for (auto next = contents.begin(); next != contents.end() && keys.size() < kRelabelsPerTurn; ++next) {
     const cluster::KeptTopic* const kept = image.kept(next->first.first);
-    if (kept != nullptr && !kept->new_id.empty() && kept->new_id != next->first.first) keys.push_back(next->first);
+    if (kept != nullptr && IsBeingUndeleted(*kept, image)) keys.push_back(next->first);
   }
   return keys;
 }
@@ -46,7 +47,8 @@ absl::Status KeptReplicas::FreeSpaceIn(LogDirectory* directory) {
   std::map<std::pair<int64_t, TopicId>, int64_t> bytes_by_age;
   for (const auto& [key, log] : quarantine.contents()) {
     const cluster::KeptTopic* const kept = parts_.image->kept(key.first);
-    if (kept != nullptr && kept->new_id.empty()) bytes_by_age[{kept->until_ms, key.first}] += log.bytes;
+    if (kept != nullptr && !IsBeingUndeleted(*kept, *parts_.image))
+      bytes_by_age[{kept->until_ms, key.first}] += log.bytes;
   }
   for (const auto& [topic, bytes] : bytes_by_age) {
     if (missing_bytes <= 0 && quarantine.contents().size() <= kReplicasMax) break;

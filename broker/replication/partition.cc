@@ -169,7 +169,12 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                             .lag_time_max = surroundings_->options->replica_lag_time_max,
                                             .last_epoch = log_->last_epoch()},
                       std::move(assignment));
-  if (!IsSynced()) Sync([this] { OnSynced(); });
+  if (!IsSynced()) {
+    Sync([this] {
+      OnSynced();
+      MaybeWantChange();  // it cannot become the sole in-sync replica before this sync
+    });
+  }
   Notify(PartitionObserver::Change::kRole);
   Settle();
   MaybeWantChange();

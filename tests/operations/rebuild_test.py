@@ -153,7 +153,7 @@ def a_cluster_that_lost_every_disk_is_rebuilt_from_the_bucket(scratch):
 
 def a_bucket_is_listed_in_pages_pruned_and_verified(scratch):
     site = Site(scratch, hosts=(1,))
-    host, backup = site.fleet[1], f"topic backup {STORE} --keep 2h"
+    host, backup = site.fleet[1], f"topic backup {STORE}"
     for location, secret, said in (("s3://absent", SECRET, "NoSuchBucket"), ("s3://backups", "f" * 64, "check the keys")):
         (host.etc / "other.properties").write_text(site.garage.settings(secret))
         output = site.fleet.admin(f"topic backup {location} --store-config /etc/synod/other.properties", code=1)
@@ -164,7 +164,8 @@ def a_bucket_is_listed_in_pages_pruned_and_verified(scratch):
     for hours in (9, 6, 3, 0):
         site.produce("t", [hours])
         (host.state / "clock").write_bytes(struct.pack("q", -hours * 3600 * 10**9))
-        host.run(f"SYNOD_WALL_CLOCK=/run/synod/clock LD_PRELOAD=/run/synod/libwall_clock.so synod --servers $SERVERS {backup}")
+        host.run(f"SYNOD_WALL_CLOCK=/run/synod/clock LD_PRELOAD=/run/synod/libwall_clock.so synod --servers $SERVERS {backup}"
+                 + (" --keep 2h" if hours == 9 else ""))
         if hours == 6:
             driver = librdkafka(site)
             driver.ask("delete_records", topic="t", partition=0, offset=2)
@@ -177,6 +178,8 @@ def a_bucket_is_listed_in_pages_pruned_and_verified(scratch):
     check(f"s3://backups/{chunks[0]} is missing" in site.fleet.admin(f"topic backup {STORE} --verify", code=1), "P6")
     site.fleet.admin(f"backup {STORE}")
     check("Verified chain 1" in site.fleet.admin(f"backup --verify {STORE}"), "the ensemble's backup")
+    site.garage.curl("/prod/ensemble/lineage", "-X", "PUT", "-d", "another")
+    check("choose another prefix" in site.fleet.admin(f"backup {STORE}", code=1), "another ensemble's prefix")
     site.garage.stop()
     site.fleet.admin(f"--timeout 1s {backup}", code=3)
 

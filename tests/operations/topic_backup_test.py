@@ -104,6 +104,13 @@ def test_b30_an_undelete_waits_for_a_stopped_broker_unless_it_is_partial(site):
     synod(*quickly, "--partial")
     assert contents(site, "partial") == before, "with three replicas again"
 
+    site.kill_broker(3, "TERM")
+    site.synod("topic", "delete", "partial")
+    synod(*quickly, "--partial")
+    site.start_broker(3)
+    assert contents(site, "partial") == before, "the broker that was stopped has copied it"
+    assert "no broker reports" in site.synod("topic", "quarantine")
+
 
 def test_p2_p3_a_restore_to_a_time_has_the_offsets_settings_and_groups(site, tmp_path):
     before = fill(site, "ledger")
@@ -141,6 +148,26 @@ def test_p2_p3_a_restore_to_a_time_has_the_offsets_settings_and_groups(site, tmp
     assert site.records("ledger")[2, 10][1] == "next"
 
 
+def test_a_single_backup_takes_as_many_rounds_as_it_needs_and_names_topics_that_it_drops(site, tmp_path):
+    for topic in ("long", "short"):
+        site.create(topic)
+    site.produce("long", [f"{n:01000}" for n in range(8000)])
+    site.synod("topic", "backup", tmp_path, "--topics", "long|short", "--every", "1ms")
+    assert [topic["offsets"] for topic in json.loads(synod("--json", "topic", "backup", tmp_path, "--list"))["topics"]] == [8000, 0]
+    assert "long does not match --topics" in site.synod("topic", "backup", tmp_path, "--topics", "short")
+
+
+def test_b30_names_that_are_ambiguous_are_refused(site):
+    for _ in range(2):
+        site.create("twice")
+        site.synod("topic", "delete", "twice")
+    site.create("a.b")
+    for verb in ("undelete", "purge"):
+        assert "choose one with --id" in site.synod("topic", verb, "twice", code=1)
+    first = next(each["id"] for each in map(json.loads, site.synod("--json", "topic", "undelete").splitlines()) if each["topic"] == "twice")
+    assert "collides" in site.synod("topic", "undelete", "twice", "--id", first, "--as", "a_b", code=1)
+
+
 def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path):
     site.create("bulk", 2)
     backup = ["topic", "backup", tmp_path]
@@ -157,6 +184,10 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
     with pytest.raises(drivers.Refused, match="Not enough in-sync"):
         site.produce("copy", ["early"], "-X", "enable.idempotence=false", "-X", "retries=0")
     assert "being restored" in site.synod("topic", "alter", "copy", "--partitions", 3, code=1)
+
+    assert "copy: it is being restored" in synod("--servers", site.hosts(), "--timeout", "1s", "topic", "backup", tmp_path / "other",
+                                                 "--topics", "copy", code=1)
+    assert json.loads(synod("--json", "topic", "backup", tmp_path / "other", "--list"))["topics"] == []
 
     site.produce("bulk", ["in a later point"])
     site.synod(*backup, "--topics", "bulk", "--full")

@@ -234,10 +234,16 @@ int64_t Point::OldestMs() const {
   return oldest_ms;
 }
 
+bool Point::IsCompleteSince(int64_t time_ms) const {
+  return std::ranges::all_of(topics, [time_ms](const auto& entry) { return entry.second.sampled_ms >= time_ms; }) &&
+         std::ranges::all_of(unfinished, [this](const auto& entry) { return topics.contains(entry.first); });
+}
+
 std::string EncodePoint(const Point& point) {
   ByteWriter out;
   out.Blob(point.cluster_id);
   out.Varint(point.next_series);
+  out.SignedVarint(point.keep_ms);
   for (const auto* copies : {&point.topics, &point.unfinished}) {
     out.Varint(copies->size());
     for (const auto& [name, copy] : *copies) {
@@ -259,7 +265,8 @@ absl::StatusOr<Point> DecodePoint(const PointName& name, std::string_view bytes)
       !snappy::Uncompress(bytes.data(), bytes.size(), &plain))
     return absl::DataLossError("it cannot be decompressed");
   ByteReader in(plain);
-  Point point{.name = name, .cluster_id = std::string(in.Blob()), .next_series = in.Varint()};
+  Point point{
+      .name = name, .cluster_id = std::string(in.Blob()), .next_series = in.Varint(), .keep_ms = in.SignedVarint()};
   for (auto* copies : {&point.topics, &point.unfinished}) {
     ReadEach(&in, [&] {
       TopicCopy& copy = (*copies)[std::string(in.Blob())];

@@ -96,11 +96,14 @@ struct Point {
   PointName name;
   std::string cluster_id;
   uint64_t next_series = 0;                     // of its writer
+  int64_t keep_ms = 0;                          // how far back its writer was told to keep points
   std::map<std::string, TopicCopy> topics;      // these can be restored
   std::map<std::string, TopicCopy> unfinished;  // how far the next copy of a topic has come
 
   // Since when the topic that is furthest behind has not been complete; the point's time if there is none.
   int64_t OldestMs() const;
+  // Whether every topic can be restored to that time or a later one.
+  bool IsCompleteSince(int64_t time_ms) const;
 };
 
 std::string EncodePoint(const Point& point);

@@ -32,8 +32,9 @@ struct SampledTopic {
 struct Sample {
   std::string cluster_id;
   std::map<std::string, SampledTopic> topics;
-  std::set<std::string> groups;  // those whose offsets were read, if they have any or not
-  absl::Status group_problem;    // why others may be missing
+  std::set<std::string> unselected;  // the other topics
+  std::set<std::string> groups;      // those whose offsets were read, if they have any or not
+  absl::Status group_problem;        // why others may be missing
 };
 
 // Every call blocks, and concerns only the selected topics.

@@ -10,6 +10,7 @@ namespace synod::topic_backup {
 namespace {
 
 constexpr size_t kPartitionsPerFetch = 1000;
+constexpr absl::Duration kKeepByDefault = absl::Hours(14 * 24);
 
 std::string About(const std::string& subject, const absl::Status& status) {
   return absl::StrCat(subject, ": ", status.message());
@@ -25,6 +26,7 @@ absl::Status Writer::Resume(Result* result) {
   active_ms_ = clock_.WallMillis();
   name_ = WriterName(active_ms_, static_cast<uint32_t>(random_.Next()));
   point_ = {};
+  keep_.reset();
   runs_.clear();
   buffered_bytes_ = 0;
   SYNOD_ASSIGN_OR_RETURN(const std::vector<PointName> points, ListPoints(store_));
@@ -33,6 +35,14 @@ absl::Status Writer::Resume(Result* result) {
   if (absl::IsDataLoss(newest.status())) {
     result->notes.push_back(absl::StrCat(newest.status().message(), "; copying all topics again"));
     newest = Point{.name = points.back()};
+    // Any earlier point tells the cluster and the retention.
+    for (auto name = points.rbegin() + 1; name != points.rend() && newest->cluster_id.empty(); ++name) {
+      absl::StatusOr<Point> earlier = ReadPoint(store_, *name);
+      if (absl::IsDataLoss(earlier.status())) continue;
+      SYNOD_RETURN_IF_ERROR(earlier.status());
+      newest->cluster_id = earlier->cluster_id;
+      newest->keep_ms = earlier->keep_ms;
+    }
   }
   SYNOD_ASSIGN_OR_RETURN(point_, std::move(newest));
   point_.next_series = 0;
@@ -65,6 +75,13 @@ absl::StatusOr<Writer::Result> Writer::Round(absl::Duration limit) {
                                                       point_.cluster_id, ", and this is ", sample.cluster_id,
                                                       "; choose another store"));
   }
+  const absl::Duration stored_keep = absl::Milliseconds(point_.keep_ms);
+  keep_ = options_.keep.value_or(stored_keep >= kKeepMin ? stored_keep : kKeepByDefault);
+  point_.keep_ms = absl::ToInt64Milliseconds(*keep_);
+  for (const std::string& topic : sample.unselected) {
+    if (point_.topics.contains(topic))
+      result.notes.push_back(topic + " does not match --topics, so it is left out of the new restore points");
+  }
   if (!sample.group_problem.ok()) result.problems.push_back(About("group offsets", sample.group_problem));
   intact_ = false;
   const absl::Duration deadline = clock_.Monotonic() + limit;
@@ -96,7 +113,7 @@ std::deque<Writer::Task> Writer::Plan(const Sample& sample, int64_t sampled_ms, 
     }
     if (run.copy().id != sampled.id) {
       run = TopicRun(empty);
-    } else if (const std::string why = run.WhyReplace(sampled, sampled_ms, options_.keep); !why.empty()) {
+    } else if (const std::string why = run.WhyReplace(sampled, sampled_ms, *keep_); !why.empty()) {
       result->notes.push_back(absl::StrCat(topic, ": ", why, "; copying it again"));
       TopicCopy again = empty;
       again.groups = run.copy().groups;

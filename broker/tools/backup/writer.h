@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,8 +25,8 @@ namespace synod::topic_backup {
 class Writer {
  public:
   struct Options {
-    absl::Duration keep = absl::Hours(14 * 24);
-    bool full = false;  // copy every topic again
+    std::optional<absl::Duration> keep = std::nullopt;  // by default, that of the newest point
+    bool full = false;                                  // copy every topic again
     size_t chunk_bytes = 16 << 20;
     size_t buffer_bytes = 64 << 20;  // of all topics together
     // Called between fetches with the offsets that the round has copied, and those that it set out to. An error ends
@@ -47,6 +48,8 @@ class Writer {
   absl::StatusOr<Result> Round(absl::Duration limit);
   // REQUIRES: the last Round has succeeded.
   const Point& point() const { return point_; }
+  // How far back Prune must keep points. nullopt: the store is not known to be this cluster's.
+  std::optional<absl::Duration> keep() const { return keep_; }
 
  private:
   struct Task {
@@ -69,6 +72,7 @@ class Writer {
   const Clock& clock_;
   Random random_;
   Options options_;
+  std::optional<absl::Duration> keep_;
   std::string name_;
   int64_t active_ms_ = 0;  // when it resumed, or last stored a point
   Point point_;

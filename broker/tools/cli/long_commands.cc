@@ -28,6 +28,8 @@ std::string SomeNames(const std::vector<std::string>& names) {
          (more > 0 ? absl::StrCat(" and ", more, " more") : "");
 }
 
+std::string Counted(size_t count, const char* noun) { return absl::StrCat(count, " ", noun, count == 1 ? "" : "s"); }
+
 void AddTimeOption(CLI::App* verb, const char* name, absl::Duration* time, const char* description) {
   const auto parse = [time](std::string& text) {
     *time = ParseTime(text).value_or(absl::ZeroDuration());

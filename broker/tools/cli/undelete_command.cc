@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
@@ -65,6 +66,11 @@ absl::StatusOr<std::vector<DeletedTopic>> ReadDeletedTopics(ClusterZnodes& znode
   }
   std::ranges::sort(topics, {}, &DeletedTopic::deleted_ms);
   return topics;
+}
+
+std::string SeveralDeletedTopics(const std::vector<DeletedTopic>& topics) {
+  return absl::StrCat(topics.size(), " deleted topics were named ", topics.front().topic,
+                      "; choose one with --id, from `synod topic undelete`");
 }
 
 absl::Status ListDeletedTopics(Environment& env, ClusterZnodes& znodes) {
@@ -132,7 +138,16 @@ class Undeletion {
     if (kept_.new_name.starts_with("__") && kept_.new_name != topic_.topic)
       return absl::InvalidArgumentError("--as " + kept_.new_name + ": names that begin with __ are reserved");
     SYNOD_ASSIGN_OR_RETURN(const auto node, znodes_.Get(cluster::TopicPath(kept_.new_name)));
-    if (!node.has_value()) return false;
+    if (!node.has_value()) {
+      SYNOD_ASSIGN_OR_RETURN(const auto topics, znodes_.Children(cluster::kTopicsPath));
+      for (const client::ListEntry& other : topics) {
+        if (absl::StrReplaceAll(other.name, {{".", "_"}}) == absl::StrReplaceAll(kept_.new_name, {{".", "_"}}))
+          return absl::AlreadyExistsError(
+              absl::StrCat("the name ", kept_.new_name, " collides with the topic ", other.name,
+                           ", because metrics treat '.' and '_' alike; choose another with --as"));
+      }
+      return false;
+    }
     if (node->data == AdoptionPlaceholder({kept_.new_name, kept_.new_id})) return true;
     return absl::AlreadyExistsError(
         "topic " + kept_.new_name + " exists; " +
@@ -175,9 +190,10 @@ class Undeletion {
       if (readable == 0)
         return absl::FailedPreconditionError("no broker reports a replica of " + topic_.topic +
                                              ": they are stopped, or have given them up for lack of space");
-      const std::string lack =
-          absl::StrCat("the brokers report ", readable, " of the ", kept_.replicas, " replicas of ", topic_.topic,
-                       ", and ", topic.MissingPartitions(), " partitions have none");
+      const std::string lack = absl::StrCat(
+          "the brokers report ", readable, " of the ", kept_.replicas, " replicas of ", topic_.topic,
+          topic.MissingPartitions() == 0 ? ""
+                                         : absl::StrCat(" (partitions without any: ", topic.MissingPartitions(), ")"));
       if (!partial_)
         return absl::FailedPreconditionError(lack + "; start all brokers, or add --partial, which can lose records");
       if (id != topic_.id) env_.Notice(lack);
@@ -187,15 +203,18 @@ class Undeletion {
 
   // Keeps the replication factor. These count as older than any log, so they copy the leader's.
   absl::Status AddEmptyReplicas(QuarantinedTopic* topic) {
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> brokers, BrokersBelow(cluster::kBrokerIdsPath));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> running, BrokersBelow(cluster::kBrokerIdsPath));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> known, BrokersBelow(cluster::kKnownBrokersPath));
     for (auto& [index, replicas] : topic->partitions) {
-      for (size_t i = 0; i < brokers.size() && std::ssize(replicas) < kept_.replicas / kept_.partitions; ++i) {
-        const int32_t broker = brokers[(index + i) % brokers.size()];
-        if (std::ranges::count(replicas, broker, &QuarantinedReplica::broker) == 0)
-          replicas.push_back({.broker = broker, .last_epoch = -2});
+      for (const std::vector<int32_t>* brokers : {&running, &known}) {
+        for (size_t i = 0; i < brokers->size() && std::ssize(replicas) < kept_.replicas / kept_.partitions; ++i) {
+          const int32_t broker = (*brokers)[(index + i) % brokers->size()];
+          if (std::ranges::count(replicas, broker, &QuarantinedReplica::broker) == 0)
+            replicas.push_back({.broker = broker, .last_epoch = -2});
+        }
       }
       if (std::ssize(replicas) < kept_.replicas / kept_.partitions && index == topic->partitions.begin()->first)
-        env_.Notice("too few brokers are running, so the topic gets fewer replicas than it had");
+        env_.Notice("the cluster has too few brokers, so the topic gets fewer replicas than it had");
     }
     return absl::OkStatus();
   }
@@ -214,9 +233,7 @@ absl::Status Undelete(Environment& env, ClusterZnodes& znodes, const UndeleteOpt
     return absl::NotFoundError(
         "the brokers keep no deleted topic " + o.name + (o.id.empty() ? "" : " with ID " + o.id) +
         "; `synod topic undelete` lists those that they keep, and `synod topic restore` reads a backup");
-  if (topics.size() > 1)
-    return absl::FailedPreconditionError(absl::StrCat(topics.size(), " deleted topics were named ", o.name,
-                                                      "; choose one with --id, from `synod topic undelete`"));
+  if (topics.size() > 1) return absl::FailedPreconditionError(SeveralDeletedTopics(topics));
   return Undeletion(&env, &znodes, std::move(topics.front()), o.partial).Run(o.as);
 }
 
@@ -252,18 +269,18 @@ int PurgeDeletedTopic(Environment& env, const std::string& name, const std::stri
                                    " is in quarantine, or kept after its deletion; see `synod topic quarantine` and "
                                    "`synod topic undelete`"));
   }
+  if (topics->size() > 1) return env.Refuse(SeveralDeletedTopics(*topics));
   if (env.io.in_is_terminal && !force && !env.Confirm("Erase the records of the deleted topic " + name + " now?"))
     return env.Refuse("nothing was erased");
-  for (DeletedTopic& topic : *topics) {
-    const cluster::KeptTopic kept = *std::exchange(topic.kept, std::nullopt);
-    std::vector<client::Operation> writes;
-    if (!kept.new_id.empty()) writes = PurgeOf({kept.new_name, kept.new_id}, topic.deleted_ms);
-    writes.push_back(topic.Write());
-    if (const absl::Status status = znodes.Commit(std::move(writes), "the deleted topic " + name); !status.ok())
-      return env.Fail(status);
-    const JsonValue json = {{"topic", name}, {"id", topic.id.ToString()}, {"purged", true}};
-    env.io.out << (env.settings.json ? JsonText(json) : env.Shown("Purged " + name)) << std::endl;
-  }
+  DeletedTopic& topic = topics->front();
+  const cluster::KeptTopic kept = *std::exchange(topic.kept, std::nullopt);
+  std::vector<client::Operation> writes;
+  if (!kept.new_id.empty()) writes = PurgeOf({kept.new_name, kept.new_id}, topic.deleted_ms);
+  writes.push_back(topic.Write());
+  if (const absl::Status status = znodes.Commit(std::move(writes), "the deleted topic " + name); !status.ok())
+    return env.Fail(status);
+  const JsonValue json = {{"topic", name}, {"id", topic.id.ToString()}, {"purged", true}};
+  env.io.out << (env.settings.json ? JsonText(json) : env.Shown("Purged " + name)) << std::endl;
   return kExitOk;
 }
 

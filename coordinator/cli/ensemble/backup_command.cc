@@ -148,6 +148,12 @@ int WriteBackup(Environment& env, const BackupOptions& options, stores::ObjectSt
   const std::string& location = spool ? spool->path() : options.path;
   stores::ArchiveUploader uploader(&fs, location, store, static_cast<uint32_t>(SystemRandom()));
   const auto upload = [&]() -> absl::Status {
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<backup::ArchiveFile> files, backup::ListArchive(&fs, location));
+    for (const backup::ArchiveFile& file : files) {
+      if (!file.is_backup) continue;
+      SYNOD_ASSIGN_OR_RETURN(const backup::Header header, backup::ReadHeader(&fs, file.path));
+      SYNOD_RETURN_IF_ERROR(stores::ClaimStoredArchive(store, IdText(header.lineage.value())));
+    }
     SYNOD_ASSIGN_OR_RETURN(const bool has_backup, uploader.Upload(absl::ToUnixMillis(absl::Now())));
     if (!has_backup || !keep) return absl::OkStatus();
     return stores::PruneStoredArchive(store, absl::ToUnixMillis(absl::Now() - *keep));

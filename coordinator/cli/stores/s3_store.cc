@@ -75,7 +75,9 @@ absl::Status StatusOfResponse(long http, const std::string& body) {
   const std::string code = xml.First("Code");
   const std::string text = Printable(absl::StrCat("HTTP ", http, " ", code, " ", xml.First("Message")).substr(0, 300));
   if (http == 404 && code != "NoSuchBucket") return absl::NotFoundError(text);
-  if (http == 401 || http == 403) return absl::PermissionDeniedError(text + "; check the keys in --store-config");
+  if (http == 401 || http == 403)
+    return absl::PermissionDeniedError(text +
+                                       "; check the keys in --store-config, and the bucket's permissions and quota");
   if (http >= 500 || http == 408 || http == 429 || code == "RequestTimeout") return absl::UnavailableError(text);
   return absl::FailedPreconditionError(text + "; check the bucket, and the endpoint and region in --store-config");
 }

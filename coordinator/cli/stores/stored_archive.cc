@@ -103,6 +103,15 @@ absl::StatusOr<bool> ArchiveUploader::Upload(int64_t now_ms) {
   return has_backup;
 }
 
+absl::Status ClaimStoredArchive(ObjectStore* store, const std::string& lineage) {
+  const std::string name = absl::StrCat(kArchiveFolder, "lineage");
+  const absl::StatusOr<std::string> owner = store->Get(name, 0);
+  if (absl::IsNotFound(owner.status())) return store->Put(name, lineage);
+  if (!owner.ok() || *owner == lineage) return owner.status();
+  return absl::FailedPreconditionError(absl::StrCat(
+      store->Where(""), " holds backups of an ensemble whose lineage is not ", lineage, "; choose another prefix"));
+}
+
 absl::Status PruneStoredArchive(ObjectStore* store, int64_t oldest_ms) {
   SYNOD_ASSIGN_OR_RETURN(const std::vector<StoredChain> chains, ListChains(store));
   const auto is_old_backup = [oldest_ms](const StoredFile& file) { return file.ended && file.time_ms <= oldest_ms; };

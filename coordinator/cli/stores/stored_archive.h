@@ -32,6 +32,9 @@ class ArchiveUploader {
   std::map<std::string, uint64_t> uploaded_;  // bytes, by path
 };
 
+// FailedPrecondition: the store holds the archive of an ensemble with another lineage.
+absl::Status ClaimStoredArchive(ObjectStore* store, const std::string& lineage);
+
 // Deletes what no restore to `oldest_ms` or later needs.
 absl::Status PruneStoredArchive(ObjectStore* store, int64_t oldest_ms);
 

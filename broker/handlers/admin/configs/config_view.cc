@@ -11,7 +11,9 @@
 #include "absl/strings/ascii.h"
 #include "broker/cluster/config_text.h"
 #include "broker/cluster/group_settings.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/offsets_topic.h"
+#include "broker/cluster/restoring.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/znode_layout.h"
@@ -222,7 +224,17 @@ std::vector<DescribedConfig> DescribeResource(const AdminParts& parts, const Pro
     const cluster::TopicInfo* const topic = cluster::ReadableTopic(*parts.image, resource.name);
     if (topic == &cluster::OffsetsTopic())
       return DescribeTopicConfig(*parts.config, {{"cleanup.policy", "compact"}, {"min.insync.replicas", "1"}}, 1);
-    return DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());
+    std::vector<DescribedConfig> configs =
+        DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());
+    if (const cluster::LinkedTopic* const linked = parts.image->links().Following(topic->id);
+        linked != nullptr && linked->restoring()) {
+      DescribedConfig& mark = configs.emplace_back();
+      mark.name = cluster::kRestoringSetting;
+      mark.value = "true";
+      mark.read_only = true;
+      mark.config_source = static_cast<int8_t>(ConfigSource::kDefault);
+    }
+    return configs;
   }
   std::vector<DescribedConfig> out =
       resource.name.empty() ? DescribeAllBrokers(own) : DescribeBroker(parts, process, own);

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "coordinator/base/system_random.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -32,7 +34,8 @@ constexpr size_t kProblemsShown = 5;
 struct TopicBackupOptions : StoreOptions {
   broker::cluster::Link selection{.topics = ".*"};
   bool follow = false, full = false, list = false, verify = false;
-  absl::Duration every = absl::Seconds(60), keep = absl::Hours(14 * 24);
+  absl::Duration every = absl::Seconds(60);
+  std::optional<absl::Duration> keep;
   std::string metrics_file;
 };
 
@@ -56,10 +59,13 @@ class TopicBackup {
       const absl::StatusOr<Writer::Result> result = writer_.Round(std::min(o_.every, kBackupRoundMax));
       bar_.Wipe();
       if (interrupts_.interrupted()) break;
-      if (!result.ok() && !absl::IsUnavailable(result.status())) return result.status();
+      if (!result.ok() && !absl::IsUnavailable(result.status())) {
+        PruneIfDue().IgnoreError();  // the store may be full
+        return result.status();
+      }
       const absl::Status trouble = result.ok() ? Report(*result) : result.status();
       if (result.ok()) SYNOD_RETURN_IF_ERROR(WriteMetrics());
-      if (result.ok() && !o_.follow && trouble.ok() && (IsEmpty() || writer_.point().OldestMs() >= began_ms))
+      if (result.ok() && !o_.follow && trouble.ok() && (IsEmpty() || writer_.point().IsCompleteSince(began_ms)))
         return IsEmpty() ? absl::NotFoundError("no topic matches --topics " + o_.selection.topics) : PruneIfDue();
       const bool goes_on = result.ok() && result->timed_out;
       troubled_since =
@@ -106,10 +112,9 @@ class TopicBackup {
                   << std::endl;
     } else {
       Say(env_, "point",
-          absl::StrCat(
-              "Stored the restore point ", WallTime(point.name.time_ms), ": ", point.topics.size(), " topics, ",
-              HumanBytes(result.bytes), " of new records",
-              point.unfinished.empty() ? "" : absl::StrCat("; ", point.unfinished.size(), " topics are behind")));
+          absl::StrCat("Stored the restore point ", WallTime(point.name.time_ms), ": ",
+                       Counted(point.topics.size(), "topic"), ", ", HumanBytes(result.bytes), " of new records",
+                       point.unfinished.empty() ? "" : "; " + Counted(point.unfinished.size(), "topic") + " behind"));
     }
     std::string text;
     for (size_t i = 0; i < std::min(result.problems.size(), kProblemsShown); ++i)
@@ -121,14 +126,14 @@ class TopicBackup {
 
   // A continuous backup prunes a part at a time, between its rounds.
   absl::Status PruneIfDue() {
-    if (clock_.Monotonic() < next_prune_) return absl::OkStatus();
+    if (!writer_.keep().has_value() || clock_.Monotonic() < next_prune_) return absl::OkStatus();
     const absl::Duration until =
         o_.follow ? clock_.Monotonic() + std::min(o_.every, kBackupRoundMax) / 2 : absl::InfiniteDuration();
     const absl::Status status =
-        topic_backup::Prune(store_, clock_.WallMillis() - absl::ToInt64Milliseconds(o_.keep),
+        topic_backup::Prune(store_, clock_.WallMillis() - absl::ToInt64Milliseconds(*writer_.keep()),
                             [&] { return interrupts_.interrupted() || clock_.Monotonic() > until; });
     if (absl::IsCancelled(status)) return absl::OkStatus();
-    next_prune_ = clock_.Monotonic() + o_.keep / kPrunesPerKeep;
+    next_prune_ = clock_.Monotonic() + *writer_.keep() / kPrunesPerKeep;
     return {status.code(), absl::StrCat("cannot delete old backups: ", status.message())};
   }
 
@@ -165,8 +170,8 @@ int RunTopicBackup(Environment& env, const TopicBackupOptions& o, stores::Object
     status = o.list ? ListTopicBackup(env, o, store) : VerifyTopicBackup(env, o, store);
   } else {
     if (o.to_time_ms.has_value()) return env.UsageError("--to-time needs --list or --verify");
-    if (o.keep < topic_backup::kKeepMin)
-      return env.UsageError("--keep " + absl::FormatDuration(o.keep) + " is less than 2h; give a time such as 14d");
+    if (o.keep.has_value() && *o.keep < topic_backup::kKeepMin)
+      return env.UsageError("--keep " + absl::FormatDuration(*o.keep) + " is less than 2h; give a time such as 14d");
     if (const absl::Status pattern = broker::cluster::LinkSelection(o.selection).status(); !pattern.ok())
       return env.UsageError(std::string(pattern.message()));
     const BrokerAccess access = ConnectToBrokers(env);
@@ -189,7 +194,14 @@ void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run) {
           ->type_name("REGEX");
   CLI::Option* follow = verb->add_flag("--follow", o->follow, "Go on storing restore points, until interrupted");
   AddTimeOption(verb, "--every", &o->every, "The time between restore points");
-  AddTimeOption(verb, "--keep", &o->keep, "Delete what is not needed to go back this far");
+  const auto parse_keep = [o](std::string& text) {
+    o->keep = ParseTime(text);
+    return o->keep.has_value() ? "" : NotATime(text);
+  };
+  verb->add_option("--keep")
+      ->description("Delete what is not needed to go back this far; default: as in the last run, or 14d")
+      ->type_name("TIME")
+      ->check(CLI::Validator(parse_keep, ""));
   CLI::Option* full = verb->add_flag("--full", o->full, "Copy all records again, not only the new ones");
   verb->add_option("--metrics-file", o->metrics_file, "Write Prometheus metrics there after each point")
       ->type_name("FILE");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/cluster/restoring.h"
 #include "broker/tools/cli/backup/call_all.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/queries.h"
@@ -35,6 +36,9 @@ absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& gr
     topic.id = id;
     topic.problem = Describe(name, brokers_.metadata().topics.at(name), &topic);
   }
+  for (const auto& [name, topic] : brokers_.metadata().topics) {
+    if (!ids.contains(name)) sample.unselected.insert(name);
+  }
   ReadGroups(groups, &sample);
   ReadOffsets(&sample);
   return sample;
@@ -49,6 +53,8 @@ absl::Status ClusterSource::Describe(const std::string& name, const kafka::Topic
   const absl::StatusOr<kafka::Settings> settings = SettingsOf(brokers_, name);
   if (!settings.ok())
     return {settings.status().code(), absl::StrCat("DescribeConfigs for ", settings.status().message())};
+  if (settings->contains(broker::cluster::kRestoringSetting))
+    return absl::FailedPreconditionError("it is being restored; finish `synod topic restore`, or delete the topic");
   for (const auto& [key, setting] : *settings) {
     const bool wanted = setting.is_own || std::ranges::count(broker::cluster::CopiedSettings(), key) > 0;
     if (wanted && setting.value.has_value() && !key.ends_with(".throttled.replicas"))

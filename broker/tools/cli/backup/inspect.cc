@@ -54,7 +54,8 @@ absl::Status ListTopicBackup(Environment& env, const StoreOptions& options, stor
       absl::StrCat("Restore points: ", points.size(), ", from ", WallTime(points.front().time_ms), " to ",
                    WallTime(point.name.time_ms), "."));
   Say(env, "step",
-      absl::StrCat("The oldest entry of the last one is ", absl::FormatDuration(absl::Seconds(age_seconds)), " old."));
+      absl::StrCat("The oldest entry of the last one is ",
+                   age_seconds == 0 ? "0s" : absl::FormatDuration(absl::Seconds(age_seconds)), " old."));
   if (rows.size() > 1) env.io.out << "\n" << AlignedTable(rows) << std::flush;
   if (!unfinished.empty())
     Say(env, "warning", "the first copy of these topics is not complete: " + SomeNames(unfinished));
@@ -81,11 +82,12 @@ absl::Status VerifyTopicBackup(Environment& env, const StoreOptions& options, st
   }
   bar.Wipe();
   if (!damaged.empty())
-    return absl::DataLossError("these topics cannot be restored from this point: " + SomeNames(damaged) +
-                               "; take a new backup with --full, or try an earlier point with --to-time");
+    return absl::DataLossError(
+        "these topics cannot be restored from this point: " + SomeNames(damaged) +
+        "; stop any running backup and take a new one with --full, or try an earlier point with --to-time");
   Say(env, "done",
-      absl::StrCat("Verified the restore point ", WallTime(point.name.time_ms), ": ", point.topics.size(), " topics, ",
-                   HumanBytes(bytes), "."));
+      absl::StrCat("Verified the restore point ", WallTime(point.name.time_ms), ": ",
+                   Counted(point.topics.size(), "topic"), ", ", HumanBytes(bytes), "."));
   return absl::OkStatus();
 }
 

@@ -46,8 +46,11 @@ class TopicRestore {
     if (!o_.execute) return Say(env_, "plan", "Nothing was changed; add --execute to do this."), absl::OkStatus();
     const absl::Status status = Execute();
     return {status.code(),
-            absl::StrCat(status.message(),
-                         ". The restore is not finished: run the command again to go on, or delete its topics")};
+            absl::StrCat(
+                status.message(), ". The restore is not finished: ",
+                absl::IsDataLoss(status)
+                    ? "put back that object and run the command again, or delete the topic and try an earlier --to-time"
+                    : "run the command again to go on, or delete its topics")};
   }
 
  private:
@@ -56,9 +59,10 @@ class TopicRestore {
       Say(env_, "plan",
           absl::StrCat(topic.resumed ? "Resume " : "Restore ", topic.source,
                        topic.name == topic.source ? "" : " as " + topic.name, " to ", WallTime(topic.copy.sampled_ms),
-                       ": ", topic.copy.partitions.size(), " partitions, ", topic.replicas, " replicas, ",
-                       Grouped(topic.copy.LiveOffsets()), " offsets, ", HumanBytes(topic.copy.bytes),
-                       o_.groups ? absl::StrCat(", ", topic.copy.groups.size(), " groups") : ""));
+                       ": ", Counted(topic.copy.partitions.size(), "partition"), ", ",
+                       Counted(topic.replicas, "replica"), ", ", Grouped(topic.copy.LiveOffsets()), " offsets, ",
+                       HumanBytes(topic.copy.bytes),
+                       o_.groups ? ", " + Counted(topic.copy.groups.size(), "group") : ""));
     }
     const auto any = [this](const auto& test) { return std::ranges::any_of(plan_.topics, test); };
     if (!o_.groups && any([](const RestoredTopic& topic) { return !topic.copy.groups.empty(); }))
@@ -94,7 +98,7 @@ class TopicRestore {
           absl::StrCat("to turn retention on again: synod topic alter ", topic.name, " --config ",
                        absl::StrJoin(topic.lifted, " --config ", absl::PairFormatter("="))));
     }
-    Say(env_, "done", "Restored " + SomeNames(names) + ". Restart their producers before they write.");
+    Say(env_, "done", "Restored " + SomeNames(names) + ". Restart the producers before they write.");
     return absl::OkStatus();
   }
 
@@ -145,7 +149,7 @@ class TopicRestore {
       const absl::Status status = brokers_.Retry([&] { return RetryIfUnavailable(commit()); }).status();
       if (!status.ok()) return {status.code(), absl::StrCat("group ", entry.first, ": ", status.message())};
     }
-    Say(env_, "step", absl::StrCat("Committed the offsets of ", groups.size(), " groups."));
+    Say(env_, "step", "Committed the offsets of " + Counted(groups.size(), "group") + ".");
     return absl::OkStatus();
   }
 
@@ -159,6 +163,7 @@ class TopicRestore {
 
 int RunTopicRestore(Environment& env, const TopicRestoreOptions& o, stores::ObjectStore* store) {
   if (!o.as.empty() && o.topics.size() != 1) return env.UsageError("--as needs exactly one TOPIC");
+  if (o.as.starts_with("__")) return env.UsageError("--as " + o.as + ": names that begin with __ are reserved");
   client::BlockingClient* const client = env.Session();
   if (client == nullptr) return kExitUsage;
   const BrokerAccess access = ConnectToBrokers(env);
