@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/log_files.h"
@@ -143,6 +144,19 @@ TEST_F(ReplicaLifetimeTest, B10AnEmptyLeaderSyncsItsDirectoryBeforeItStandsAlone
   ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.at(1).image.partition({"t", 0})->state->isr.size() == 1; }));
   cluster_.Crash(1, sim::CrashKind::kLoseAll);
   EXPECT_EQ(*log::StoredTopic(&cluster_.disk(1), "/data/t-0"), id_);
+}
+
+TEST_F(ReplicaLifetimeTest, ALeaderWithUnconfirmedFollowersCommitsAfterItsFirstSyncAndWaitsForNoTimer) {
+  MakeTopic();
+  Put(std::string(cluster::kFeaturesPath), cluster::EncodeFeatures(cluster::SupportedFeatures()));
+  cluster_.SetControllerAway(true);
+  cluster::PartitionState state = *cluster_.State();
+  std::vector<cluster::Write> undo = RemoveZnodes();
+  for (const int32_t id : {2, 3}) state.registrations.at(BrokerId(id)).czxid = 0;
+  undo.back().data = cluster::EncodePartitionState(state);
+  cluster_.ensemble.Commit(undo);
+  Settle();
+  EXPECT_EQ(cluster_.Replica(1)->high_watermark(), 1);
 }
 
 TEST_F(ReplicaLifetimeTest, B29AQuarantinedReplicaTakesItsRecordsFromTheWriteAheadLog) {
