@@ -41,6 +41,7 @@ class Garage(Process):
 
     def curl(self, path, *options):
         """A second client. `path` follows the bucket, and may have curl's ranges."""
-        return subprocess.run(["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:garage:s3", "-u", f"{KEY_ID}:{SECRET}",
-                               "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", *options, f"{self.endpoint}/backups{path}"],
+        return subprocess.run(["curl", "-sS", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", "aws:amz:garage:s3",
+                               "-u", f"{KEY_ID}:{SECRET}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+                               *options, f"{self.endpoint}/backups{path}"],
                               capture_output=True, text=True, check=True).stdout

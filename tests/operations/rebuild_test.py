@@ -46,21 +46,25 @@ class Site(Cluster):
     def background(self, name, words):
         process = self._site.coordinators[name] = Process(name, f"{self._site.path}/{name}")
         return process.launch([self.fleet[1].login, "-c", "exec synod --servers host1:2181,host2:2181,host3:2181 "
-                               f"--auth-file /var/lib/synod/coordinator/synod-admin.token {words}"], env={"PATH": "/usr/sbin:/usr/bin:/bin"})
+                               f"--auth-file /var/lib/synod/coordinator/synod-admin.token {words}"],
+                              env={"PATH": "/usr/sbin:/usr/bin:/bin"})
 
     def wait_for_point(self, follower):
         now_ms = time.time() * 1000
-        follower.wait_until(lambda: any(int(ms) > now_ms for ms in re.findall(r'"oldest_entry_ms":(\d+)', follower.log())), "is current", 120)
+        follower.wait_until(lambda: any(int(ms) > now_ms for ms in re.findall(r'"oldest_entry_ms":(\d+)', follower.log())),
+                            "is current", 120)
 
     def objects(self, prefix):
         return re.findall("<Key>(.*?)</Key>", self.garage.curl(f"?list-type=2&prefix={prefix.replace('/', '%2F')}"))
 
     def ends(self, topic, level="read_uncommitted"):
-        lines = drivers.Kcat(self.bootstrap()).run(["-Q", "-X", f"isolation.level={level}", *(f"-t{topic}:{i}:-1" for i in range(TOPICS[topic]))])
+        partitions = [f"-t{topic}:{i}:-1" for i in range(TOPICS[topic])]
+        lines = drivers.Kcat(self.bootstrap()).run(["-Q", "-X", f"isolation.level={level}", *partitions])
         return [int(line.split()[-1]) for line in sorted(lines.splitlines())]
 
     def read(self):
-        return {(topic, isolation): self.records(topic, isolation) for topic in TOPICS for isolation in ("read_uncommitted", "read_committed")}
+        return {(topic, isolation): self.records(topic, isolation)
+                for topic in TOPICS for isolation in ("read_uncommitted", "read_committed")}
 
 
 def run_with_faults(site, load):
@@ -130,7 +134,8 @@ def a_cluster_that_lost_every_disk_is_rebuilt_from_the_bucket(scratch):
         site.fleet[number].run("install -d -o synod -g synod /var/lib/synod/broker /var/lib/synod/coordinator")
 
     said = "".join(site.fleet.follow("Rebuild a cluster", index) for index in range(3))
-    aborted = {(topic, int(index), int(offset)) for topic, index, offset in re.findall(r"(\w+)-(\d): the transaction .* from offset (\d+)", said)}
+    aborted = {(topic, int(index), int(offset))
+               for topic, index, offset in re.findall(r"(\w+)-(\d): the transaction .* from offset (\d+)", said)}
     check(any(source["payments", "read_committed"].get(place[1:], [0, 0])[1] == "open in the point" for place in aborted), said)
     ends = {}
     for topic in TOPICS:

@@ -38,7 +38,8 @@ def fill(site, topic):
     producer.begin().send(topic, "aborted", 1).abort()
     producer.begin().send(topic, "committed", 1).commit()
     driver.end()
-    wait(lambda: (1, 2) in site.records(topic, "read_committed") and described(site, topic)["partitions"][1]["end_offset"] == 4, "the markers")
+    wait(lambda: (1, 2) in site.records(topic, "read_committed") and described(site, topic)["partitions"][1]["end_offset"] == 4,
+         "the markers")
     return contents(site, topic)
 
 

@@ -258,6 +258,7 @@ absl::StatusOr<BrokerRoles> ReassignmentStore::ReadRoles(int32_t broker) {
                          ReadChildren(absl::StrCat(std::string(cluster::kQuarantinePath), "/", broker)));
   const auto controller = cluster::DecodeController(znodes[1].data.value_or(""));
   std::vector<std::string> tombstone_paths;
+  tombstone_paths.reserve(reports.size());
   for (const client::ListEntry& report : reports)
     tombstone_paths.push_back(absl::StrCat(std::string(cluster::kTombstonesPath), "/", report.name));
   SYNOD_ASSIGN_OR_RETURN(const auto tombstones, ReadZnodes(tombstone_paths, kConfigsPerRead));
