@@ -76,7 +76,8 @@ synod_library(server server PROFILE moderate
        runtime http audit auth net storage_files process tls access proto)
 include(${PROJECT_SOURCE_DIR}/scripts/cmake/console.cmake)
 target_link_libraries(coordinator_server PRIVATE synod_console_assets)
-synod_binary(synod-coordinator server FAST net frontdoor_zookeeper service tree node storage transport frontdoor_grpc DEPS broker_tools_console)
+synod_binary(synod-coordinator server FAST net frontdoor_zookeeper service tree node storage transport frontdoor_grpc DEPS broker_tools_console
+  broker_tools_schemas)
 target_link_libraries(synod-coordinator PRIVATE synod_allocator)
 synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper coordinator_service coordinator_statemachine coordinator_tree
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
@@ -86,4 +87,4 @@ synod_library(stores cli/stores PROFILE light DEPS backup storage_files process 
 synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
   DEPS stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
   LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
-synod_binary(synod cli DEPS broker_tools_cli)
+synod_binary(synod cli DEPS broker_tools_cli broker_tools_schemas)

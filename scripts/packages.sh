@@ -18,6 +18,8 @@ build=(
   libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
   # the listings of S3
   libexpat1-dev
+  # records with a schema
+  libavro-dev libprotoc-dev libseccomp-dev
   # the console's pages
   esbuild
 )
@@ -26,6 +28,8 @@ tests=(
   libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev clang-14 python3-pytest iproute2 git e2fsprogs
   # the tests of the packages, and of compatibility
   lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-grpcio python3-protobuf python3-clang-14
+  # the programs around the Python client
+  python3-gunicorn python3-gevent
   # the real ZooKeeper and its clients
   zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
   # Kafka's clients

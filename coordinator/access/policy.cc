@@ -61,10 +61,13 @@ constexpr OperationGroup kOperationTable[] = {
      "GET:/api/v1/load GET:/api/v1/subtrees GET:/api/v1/slow GET:/api/v1/sessions GET:/api/v1/session "
      "GET:/api/v1/znode/watchers GET:/api/v1/brokers GET:/api/v1/topics GET:/api/v1/topic GET:/api/v1/topic/records "
      "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group GET:/api/v1/topic/record GET:/api/v1/topic/offsets "
-     "GET:/api/v1/topic/consumers GET:/api/v1/traffic GET:/api/v1/transactions"},
+     "GET:/api/v1/topic/consumers GET:/api/v1/traffic GET:/api/v1/transactions GET:/api/v1/acls "
+     "GET:/api/v1/broker/settings"},
     // The brokers see the console's identity, not the visitor's.
     {Channel::kHttpRoute, Requirement::kAdministrator,
-     "POST:/api/v1/topic POST:/api/v1/topic/settings POST:/api/v1/topic/records POST:/api/v1/group/offsets"},
+     "POST:/api/v1/topic POST:/api/v1/topic/settings POST:/api/v1/topic/records POST:/api/v1/group/offsets "
+     "DELETE:/api/v1/topic POST:/api/v1/topic/partitions DELETE:/api/v1/topic/records POST:/api/v1/topic/election "
+     "DELETE:/api/v1/group DELETE:/api/v1/transaction POST:/api/v1/broker/settings"},
     // Expiry deletes ephemeral znodes whatever their ACLs say.
     {Channel::kHttpRoute, Requirement::kAdministrator, "DELETE:/api/v1/session"},
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/access/digest_hash.h"
 #include "coordinator/base/absl_view.h"
 
 namespace synod::cli {
@@ -70,6 +71,12 @@ absl::StatusOr<client::Acl> ParseAcl(std::string_view text) {
     if (!entry.ok() && has_password && !out.empty())
       return absl::InvalidArgumentError(absl::StrCat("entry ", out.size() + 1, " of the ACL is not scheme:id:perms"));
     if (!entry.ok()) return entry.status();
+    if (access::HasMalformedHash(*entry)) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          "entry ", out.size() + 1,
+          " of the ACL is digest:USER:HASH:PERMS, but HASH is not a SHA-1 hash in base64, so nobody could log in with "
+          "it; give a password as digest-password:USER:PASSWORD:PERMS"));
+    }
     out.push_back(*std::move(entry));
     if (comma == std::string_view::npos) return out;
     text.remove_prefix(comma + 1);

@@ -51,7 +51,7 @@ std::optional<int64_t> ParseByteRate(const std::string& text) {
   if (!absl::SimpleAtoi(text.substr(0, digits), &number)) return std::nullopt;
   if (unit.empty()) return number;
   int shift = 0;
-  for (const std::string prefix : {"K", "M", "G"}) {
+  for (const std::string prefix : {"K", "M", "G", "T"}) {
     shift += 10;
     if ((unit == prefix || unit == prefix + "IB") && number <= INT64_MAX >> shift) return number << shift;
   }

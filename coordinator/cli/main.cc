@@ -10,12 +10,14 @@
 #include <vector>
 
 #include "broker/tools/cli/verbs.h"
+#include "broker/tools/schemas/decoder_main.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/exit_code.h"
 
 int main(int argc, char** argv) {
+  synod::schemas::RunIfDecoderProcess(argc, argv);
   // A reader that goes away (synod ls | head) ends us by a failed write, not by a signal in the middle of a session.
   signal(SIGPIPE, SIG_IGN);
   std::vector<std::string> arguments(argv + 1, argv + argc);

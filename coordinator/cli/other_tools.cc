@@ -145,6 +145,8 @@ constexpr std::pair<std::string_view, std::string_view> kOtherToolCommands[] = {
     {"topic produce", "use `synod produce TOPIC`"},
     {"topic add-partitions", "use `synod topic alter TOPIC --partitions TOTAL`"},
     {"topic alter-config,configs", "use `synod topic alter TOPIC --config NAME=VALUE`"},
+    {"topic trim-prefix,topic trim", "use `synod topic delete-records TOPIC --before OFFSET`"},
+    {"cluster config", "use `synod broker config`"},
     {"group seek", "use `synod group reset-offsets GROUP`"},
     {"consumer-groups", "use `synod group list` or `synod group describe GROUP`"},
     {"cluster info,cluster metadata,cluster status", "use `synod broker list` and `synod topic list`"},

@@ -23,7 +23,8 @@ namespace {
 constexpr size_t kMinAdminConnections = 32, kMaxAdminConnections = 96;
 
 console::KafkaApiOptions KafkaOptionsOf(const ServerConfig& config) {
-  return {config.console.kafka_config, config.console.kafka_chroot, config.console.kafka_changes};
+  return {config.console.kafka_config, config.console.kafka_chroot, config.console.kafka_changes,
+          config.console.schema_registry};
 }
 
 // Of this server's server.N line; empty without one.

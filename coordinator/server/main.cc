@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/tools/console/kafka_api.h"
+#include "broker/tools/schemas/decoder_main.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
@@ -150,6 +151,7 @@ std::vector<runtime::Mode> Modes() {
 }  // namespace synod::server
 
 int main(int argc, char** argv) {
+  synod::schemas::RunIfDecoderProcess(argc, argv);
   return synod::runtime::Main(
       {.name = "synod-coordinator",
        .version = synod::kBuildVersion,

@@ -12,6 +12,7 @@ clientPort=12700 clientPortAddress=127.0.0.1 clientPortListenBacklog=100 clientT
 admin.enableServer=true admin.serverAddress=127.0.0.1 admin.serverPort=12704 admin.commandURL=/commands admin.idleTimeout=1000
 admin.console.access=read admin.console.allowedHosts=zk1.example.com admin.console.url=https://zk1.example.com loadAccounting=true
 admin.console.kafkaChroot=/kafka admin.console.kafkaChanges=false admin.console.kafkaConfig=@DIR@/client.properties
+admin.console.schemaRegistry=http://127.0.0.1:8081
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider metricsProvider.httpHost=127.0.0.1
 metricsProvider.httpPort=12705 4lw.commands.whitelist=* maxClientCnxns=60 maxCnxns=100 globalOutstandingLimit=1000
 connection_throttle_tokens=100 connection_throttle_fill_time=1 connection_throttle_fill_count=1 nio.sessionlessCnxnTimeout=10000

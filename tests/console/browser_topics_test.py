@@ -74,7 +74,7 @@ def a_topic_shows_its_partitions_and_settings(state):
     see_column(browser, "Partitions", 5, ["60", "0"])
     equal([sorted(cell.split(", ")) for cell in column(browser, "Partitions", 3)], [["1", "2"]] * 2, "in-sync replicas")
     browser.click("link", "Settings")
-    browser.wait(lambda: ["retention.ms", "123456789 Edit", "topic"] in browser.rows("Settings"), "the topic's own setting")
+    browser.wait(lambda: ["retention.ms", "123456789 (34 h) Edit", "topic"] in browser.rows("Settings"), "the topic's own setting")
 
 
 @checked
@@ -249,8 +249,8 @@ def an_administrator_creates_a_topic_produces_and_repairs_a_group(state):
     change("Produce a record", "Produce", HTML, Key="k", Value=HTML)
     see_column(browser, "Records", 4, [HTML])
     browser.click("link", "Settings")
-    change("Edit retention.ms", "Save", "which records are deleted", Value="8000000")
-    browser.see("8000000")
+    change("Edit retention.ms", "Save", "can delete records", Value="6000000")
+    browser.see("6000000")
 
     with contextlib.closing(KafkaConsumer(bootstrap_servers=state.bootstrap, group_id=GROUP, enable_auto_commit=False)) as consumer:
         consumer.commit({TopicPartition("made", 0): OffsetAndMetadata(1, "")})

@@ -99,6 +99,16 @@ def wheels(requirements, build):
         keep(build, repr(requirements))
 
 
+def python_packages(requirements, build):
+    """Installs them with their dependencies into `build`, for PYTHONPATH."""
+    if not built(build, repr(requirements)):
+        shutil.rmtree(build, ignore_errors=True)
+        with tempfile.TemporaryDirectory() as environment:
+            run([sys.executable, "-m", "venv", environment], "PyPI")
+            run([f"{environment}/bin/pip", "install", "--no-compile", "--only-binary=:all:", "--target", build, *requirements], "PyPI")
+        keep(build, repr(requirements))
+
+
 def go_command(version):
     """A `go` of at least this version. If the installed one is older, as Debian's is, it downloads that version as a module."""
     if not shutil.which("go"):

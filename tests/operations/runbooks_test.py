@@ -177,7 +177,7 @@ def full_disks_of_coordinators_are_freed(site):
 def a_full_disk_of_a_broker_is_freed(site):
     fleet = ensemble(site, disk_mb=32)
     fleet.follow("Add brokers", hosts={"host2": [], "host3": []})
-    fleet.admin("topic create orders --config segment.bytes=1048576")
+    fleet.admin("topic create orders -r 1 --config segment.bytes=1048576")
     fleet[1].run("head -c 24000000 /dev/urandom | base64 -w 100000 | admin --timeout 3s produce orders", code=None)
     equal(fleet[1].metric("synod_broker_disk_full"), 1)
     check("orders" in fleet.follow("Full disk", 1), "the largest topic is not named")
@@ -200,12 +200,12 @@ def a_full_disk_of_a_broker_is_freed(site):
 def a_stuck_transaction_is_found_and_aborted(site):
     fleet = ensemble(site)
     fleet.follow("Add brokers", hosts={"host2": [], "host3": []})
-    fleet.admin("topic create orders")
+    fleet.admin("topic create orders -r 1")
     eventually(lambda: "transactions" in fleet.admin("get /synod/features", code=None), "transactions are enabled", DEADLINE_SECONDS)
     with Producer("host1:9092", "billing-1") as producer:
         producer.begin("orders", ["abandoned"])
     fleet.admin("produce orders later")
-    equal(fleet.admin("consume orders --until-end"), "")
+    check(fleet.admin("consume orders --until-end").startswith("synod: an open transaction"), "records are read, or none is missed")
     equal(re.findall(r"^billing-1 +(\w+)", fleet.follow("Stuck transaction", 0), re.M), ["Ongoing"] * 2)
     fleet.follow("Stuck transaction", 1)
     equal(fleet.admin("consume orders --count 1"), "later")

@@ -134,7 +134,7 @@ int ListBrokers(Environment& env, bool all) {
 }  // namespace
 
 void AddBroker(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("broker", "List, drain and maintain the Kafka-protocol brokers");
+  CLI::App* group = app.add_subcommand("broker", "List, configure, drain and maintain the Kafka-protocol brokers");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod broker list\n  synod --brokers 10.0.0.5:9092 broker list\n  synod --json broker list\n"
@@ -148,6 +148,7 @@ void AddBroker(CLI::App& app, Environment& env, Run& run) {
   AddDrain(*group, env, run);
   AddMaintenanceVerb(*group, env, run);
   AddDisksVerb(*group, env, run);
+  AddConfigVerb(*group, env, run);
 }
 
 }  // namespace synod::cli

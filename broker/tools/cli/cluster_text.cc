@@ -51,6 +51,12 @@ std::map<int32_t, BrokerLoad> CountLoads(const kafka::Topics& topics) {
   return loads;
 }
 
+std::string OneReplicaAdvice(const std::string& topic, size_t brokers) {
+  return absl::StrCat(
+      topic, " has only one replica, so the loss of one disk loses its records; run `synod topic alter ", topic,
+      " --replication-factor ", std::min<size_t>(brokers, 3), "`, and set default.replication.factor on the brokers");
+}
+
 std::string IdList(const std::vector<int32_t>& ids) { return ids.empty() ? "-" : absl::StrJoin(ids, ","); }
 
 std::string NotAThrottle(const std::string& text) {
@@ -69,29 +75,6 @@ absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text) {
     choice.partitions.insert(partition);
   }
   return choice;
-}
-
-absl::StatusOr<kafka::SettingValues> ParseSettings(const std::vector<std::string>& texts) {
-  kafka::SettingValues settings;
-  for (const std::string& text : texts) {
-    const size_t equals = text.find('=');
-    if (equals == 0 || equals == std::string::npos)
-      return absl::InvalidArgumentError("--config must be NAME=VALUE, such as retention.ms=86400000, got \"" + text +
-                                        "\"");
-    settings[text.substr(0, equals)] = text.substr(equals + 1);
-  }
-  return settings;
-}
-
-kafka::SettingValues Changed(const kafka::Settings& present, const kafka::SettingValues& set,
-                             const std::vector<std::string>& removed) {
-  kafka::SettingValues own;
-  for (const auto& [name, setting] : present) {
-    if (setting.is_own) own[name] = setting.value.value_or("");
-  }
-  for (const std::string& name : removed) own.erase(name);
-  for (const auto& [name, value] : set) own[name] = value;
-  return own;
 }
 
 }  // namespace synod::cli

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/tools/client/configs.h"
 #include "broker/tools/client/metadata.h"
 
 namespace synod::cli {
@@ -30,6 +29,9 @@ struct BrokerLoad {
 // By broker id; a broker without partitions is missing.
 std::map<int32_t, BrokerLoad> CountLoads(const kafka::Topics& topics);
 
+// For a new topic with one replica, in a cluster of several `brokers`.
+std::string OneReplicaAdvice(const std::string& topic, size_t brokers);
+
 // "1,2,3"; "-" for none.
 std::string IdList(const std::vector<int32_t>& ids);
 
@@ -42,11 +44,5 @@ struct TopicChoice {
 };
 // "orders" or "orders:0,2". InvalidArgument: neither.
 absl::StatusOr<TopicChoice> ParseTopicChoice(const std::string& text);
-
-// Of --config NAME=VALUE, any number of them. InvalidArgument: one has no =.
-absl::StatusOr<kafka::SettingValues> ParseSettings(const std::vector<std::string>& texts);
-// The topic's own settings after `set` and `removed` have been done to `present`.
-kafka::SettingValues Changed(const kafka::Settings& present, const kafka::SettingValues& set,
-                             const std::vector<std::string>& removed);
 
 }  // namespace synod::cli

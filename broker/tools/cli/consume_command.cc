@@ -11,15 +11,18 @@
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/last_records.h"
+#include "broker/tools/cli/long_commands.h"
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/client/record_filter.h"
+#include "broker/tools/schemas/record_decoder.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
 
 struct ConsumeOptions {
-  std::string topic, group;
+  std::string topic, group, schema_registry;
   std::string from = "beginning";
   std::string isolation = "read_committed";
   std::vector<int32_t> partitions;
@@ -67,10 +70,35 @@ bool RecordMatches(kafka::RecordMatcher& matcher, const Record& record) {
   return matcher.Finish();
 }
 
+// Unlike a notice, it is also printed with --json: the result is not all that it seems to be.
+void WarnOfResult(Environment& env, const char* name, const std::string& message) {
+  env.Notice(message);
+  if (env.settings.json) env.io.err << JsonText({{"warning", name}, {"message", message}}) << std::endl;
+}
+
+// Replaces `field` with JSON if it names a schema and can be decoded.
+std::optional<Record::Schema> DecodeField(schemas::RecordDecoder& decoder, const Record& record,
+                                          std::string_view header, client::Data* field) {
+  std::string prefix;
+  for (const auto& [name, value] : record.headers) {
+    if (name == header) prefix = value.value_or("");
+  }
+  const auto framed = field->has_value() ? schemas::ParseFraming(prefix, **field) : std::nullopt;
+  if (!framed.has_value()) return std::nullopt;
+  absl::StatusOr<std::string> json = decoder.ToJson(*framed);
+  if (json.ok()) *field = *json;
+  return Record::Schema{framed->schema_id, std::string(json.status().message())};
+}
+
 // Prints what the partitions given to the client bring.
 class Reader {
  public:
-  Reader(Environment& env, const ConsumeOptions& o, KafkaClient& client) : env_(env), o_(o), client_(client) {}
+  // `decoder` may be null.
+  Reader(Environment& env, const ConsumeOptions& o, KafkaClient& client, schemas::RecordDecoder* decoder)
+      : env_(env), o_(o), client_(client), decoder_(decoder) {}
+
+  // Where each partition has ended, if that is why Run has returned.
+  Offsets Ends() const { return o_.until_end && AllAtEnd() ? at_end_ : Offsets(); }
 
   int Run() {
     Interrupts interrupts;
@@ -96,8 +124,10 @@ class Reader {
   // The exit code if that was all.
   std::optional<int> Take(const rd_kafka_message_t& message) {
     if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
-      at_end_.insert({rd_kafka_topic_name(message.rkt), message.partition});
-      return AllAtEnd() ? std::optional(kExitOk) : std::nullopt;
+      const TopicPartition partition{rd_kafka_topic_name(message.rkt), message.partition};
+      // The group's position passes aborted records and markers too, or they would count as its lag.
+      at_end_[partition] = read_[partition] = message.offset;
+      return o_.until_end && AllAtEnd() ? std::optional(kExitOk) : std::nullopt;
     }
     if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
       const absl::Status status = KafkaStatus(message.err, o_.topic);
@@ -105,7 +135,8 @@ class Reader {
       env_.Notice(absl::StrCat(status.message(), "; continuing"));
       return std::nullopt;
     }
-    const Record record = ToRecord(message);
+    Record record = ToRecord(message);
+    if (decoder_ != nullptr) Decode(&record);
     const TopicPartition partition{record.topic, record.partition};
     read_[partition] = record.offset + 1;
     at_end_.erase(partition);
@@ -119,6 +150,21 @@ class Reader {
       env_.io.out << env_.Shown(RecordText(record, o_.key_separator), "\n\t") << "\n";
     }
     return o_.count > 0 && ++seen_ == o_.count ? std::optional(kExitOk) : std::nullopt;
+  }
+
+  void Decode(Record* record) {
+    record->key_schema = DecodeField(*decoder_, *record, schemas::kKeySchemaHeader, &record->key);
+    record->value_schema = DecodeField(*decoder_, *record, schemas::kValueSchemaHeader, &record->value);
+    constexpr size_t kMaxWarnings = 20;
+    for (const auto* const schema : {&record->key_schema, &record->value_schema}) {
+      if (!schema->has_value() || (*schema)->error.empty() || undecoded_schemas_.size() == kMaxWarnings ||
+          !undecoded_schemas_.insert((*schema)->id).second)
+        continue;
+      WarnOfResult(env_, "NotDecoded",
+                   absl::StrCat("the ", schema == &record->key_schema ? "key" : "value", " at offset ", record->offset,
+                                " of partition ", record->partition, " names schema ", (*schema)->id,
+                                ", but stays bytes, as may later ones: ", (*schema)->error));
+    }
   }
 
   bool AllAtEnd() const {
@@ -153,12 +199,19 @@ class Reader {
   Environment& env_;
   const ConsumeOptions& o_;
   KafkaClient& client_;
+  schemas::RecordDecoder* const decoder_;
+  std::set<std::string> undecoded_schemas_;  // that were reported
   kafka::RecordMatcher matcher_{o_.filter};
   Offsets read_;  // printed or filtered out since the last flush: the next offset of each
-  std::set<TopicPartition> at_end_;
+  Offsets at_end_;
   int64_t seen_ = 0;
   bool told_ = false;
 };
+
+std::string PartitionsText(const std::vector<int32_t>& ids) {
+  if (ids.size() > 10) return absl::StrCat(ids.size(), " partitions");
+  return absl::StrCat(ids.size() == 1 ? "partition " : "partitions ", absl::StrJoin(ids, ", "));
+}
 
 // Says where reading starts instead, if `offset` is not in the logs of some partitions.
 void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<TopicPartition, LogRange>& logs) {
@@ -167,17 +220,13 @@ void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<Topi
     if (offset > log.end) past_end.push_back(partition.partition);
     if (offset < log.first) deleted.push_back(partition.partition);
   }
-  const auto list = [](const std::vector<int32_t>& ids) {
-    if (ids.size() > 10) return absl::StrCat(ids.size(), " partitions");
-    return absl::StrCat(ids.size() == 1 ? "partition " : "partitions ", absl::StrJoin(ids, ", "));
-  };
   // A number this large is more likely a Unix time.
   const std::string advice = offset < 1'000'000'000 ? "" : absl::StrCat("; if it is a time, use --from @", offset);
   if (!past_end.empty())
-    env.Notice(absl::StrCat("offset ", offset, " is past the end of ", list(past_end), ", so reading starts at the end",
-                            advice));
+    env.Notice(absl::StrCat("offset ", offset, " is past the end of ", PartitionsText(past_end),
+                            ", so reading starts at the end", advice));
   if (!deleted.empty())
-    env.Notice(absl::StrCat("offset ", offset, " was deleted from ", list(deleted),
+    env.Notice(absl::StrCat("offset ", offset, " was deleted from ", PartitionsText(deleted),
                             ", so reading starts at the oldest record"));
 }
 
@@ -243,6 +292,29 @@ int Subscribe(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
 }
 
+// For read_committed, a partition ends where its oldest open transaction begins.
+void WarnOfOpenTransactions(Environment& env, BrokerConnections& brokers, const Offsets& ends) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& [partition, offset] : ends) partitions.push_back(partition);
+  if (partitions.empty() || !brokers.Refresh(std::vector{partitions[0].topic}).ok()) return;
+  // In this order, records that arrive in between are not taken for hidden ones.
+  const auto written = OffsetsFromLeaders(brokers, partitions, kafka::kLatest);
+  const auto stable = OffsetsFromLeaders(brokers, partitions, kafka::kLatest, kafka::Isolation::kReadCommitted);
+  if (!written.ok() || !stable.ok()) return;
+  int64_t hidden = 0;
+  std::vector<int32_t> ids;
+  for (const auto& [partition, offset] : stable->offsets) {
+    if (!written->offsets.contains(partition) || written->offsets.at(partition) <= offset) continue;
+    hidden += written->offsets.at(partition) - offset;
+    ids.push_back(partition.partition);
+  }
+  if (ids.empty()) return;
+  WarnOfResult(env, "OpenTransaction",
+               absl::StrCat("an open transaction kept the last ", Counted(hidden, "offset"), " of ",
+                            PartitionsText(ids), " from being read; see `synod transaction list --topic ",
+                            partitions[0].topic, "`, or use --isolation-level read_uncommitted"));
+}
+
 // Leaves the group, which then knows all that was printed.
 void Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
   if (!o.group.empty()) {
@@ -272,6 +344,12 @@ int Consume(Environment& env, ConsumeOptions o) {
     return env.UsageError(
         "with --group, --from must be beginning or end, because a group resumes at its committed offsets; use `synod "
         "group reset-offsets` to change them");
+  std::optional<schemas::RecordDecoder> decoder;
+  if (!o.schema_registry.empty()) {
+    auto config = schemas::ReadRegistryConfig(o.schema_registry);
+    if (!config.ok()) return env.UsageError(absl::StrCat("--schema-registry: ", config.status().message()));
+    decoder.emplace(*std::move(config));
+  }
   KafkaOptions options;
   options.properties = {
       // Without a group the name is only a formality: nobody joins it, and nothing is committed.
@@ -281,7 +359,7 @@ int Consume(Environment& env, ConsumeOptions o) {
       {"enable.auto.offset.store", "false"},
       {"auto.offset.reset", from_end ? "latest" : "earliest"},
       {"isolation.level", o.isolation},
-      {"enable.partition.eof", o.until_end ? "true" : "false"},
+      {"enable.partition.eof", o.until_end || !o.group.empty() ? "true" : "false"},
       // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
       // besides.
       {"queued.min.messages", "10000000"},
@@ -301,7 +379,9 @@ int Consume(Environment& env, ConsumeOptions o) {
   if (rd_kafka_metadata(client.handle(), 0, nullptr, &metadata, 1000) == RD_KAFKA_RESP_ERR_NO_ERROR)
     rd_kafka_metadata_destroy(metadata);
   int code = member ? Subscribe(env, o, client) : Assign(env, o, *access.brokers, client, *topic, *from);
-  if (code == kExitOk) code = Reader(env, o, client).Run();
+  Reader reader(env, o, client, decoder.has_value() ? &*decoder : nullptr);
+  if (code == kExitOk) code = reader.Run();
+  if (IsolationOf(o) == kafka::Isolation::kReadCommitted) WarnOfOpenTransactions(env, *access.brokers, reader.Ends());
   Leave(env, o, client);
   return code;
 }
@@ -331,6 +411,10 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--header", o->filter.header,
                    "Print only records with the header NAME, or with NAME=TEXT those whose header contains TEXT");
   verb->add_flag("--exact", o->filter.exact, "Make --key, --value and --header match the whole text, not a part");
+  verb->add_option("--schema-registry", o->schema_registry,
+                   "Print and search records with a schema as JSON: the registry's URL, or a file with "
+                   "schema.registry.url and credentials")
+      ->envname("SYNOD_SCHEMA_REGISTRY");
   CLI::Option* separator =
       verb->add_option("-K,--key-separator", o->key_separator, "Print the key and this separator before each value");
   verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");
@@ -353,6 +437,7 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
       "  synod consume orders --from=-15m --format '%p:%o %k %s\\n'\n"
       "  synod consume orders --group billing\n"
       "  synod consume orders --key order-1042 --exact --until-end\n"
+      "  synod consume orders --schema-registry http://localhost:8081 --value '\"state\":\"paid\"'\n"
       "  synod --json consume orders -p 2 --from 2026-12-19T08:30 | jq .value");
   verb->callback([o, &env, &run] { run = [o, &env] { return Consume(env, *o); }; });
 }

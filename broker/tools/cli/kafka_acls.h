@@ -4,13 +4,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/access/acl.h"
 #include "broker/tools/cli/broker_connections.h"
+#include "broker/tools/client/acls.h"
 
 namespace synod::cli {
 
-// A filter, or an ACL if all its fields are set.
-using KafkaAcl = broker::access::AclFilter;
+using KafkaAcl = kafka::Acl;
 
 // Returns those that were created. The first failure is written to `status`; the others may still succeed.
 std::vector<KafkaAcl> CreateKafkaAcls(BrokerConnections& brokers, const std::vector<KafkaAcl>& acls,

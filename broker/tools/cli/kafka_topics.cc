@@ -9,12 +9,6 @@
 namespace synod::cli {
 namespace {
 
-// With the broker's own words where it has some: "Replication factor: 3 larger than available brokers: 1."
-absl::Status TopicStatus(const kafka::Outcome& outcome, const std::string& topic) {
-  const absl::Status status = BrokerStatus(outcome.error_code, topic);
-  return outcome.message.empty() ? status : absl::Status(status.code(), absl::StrCat(topic, ": ", outcome.message));
-}
-
 // Aborted: a leader is gone, or has just changed.
 absl::StatusOr<Offsets> OffsetsOfAllLed(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                         int64_t time, kafka::Isolation isolation) {
@@ -31,18 +25,28 @@ absl::StatusOr<Offsets> OffsetsOfAllLed(BrokerConnections& brokers, const std::v
 
 }  // namespace
 
-absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, const TopicChange& change) {
-  const auto controller = [&brokers]() -> absl::StatusOr<int32_t> {
+absl::Status OutcomeStatus(const kafka::Outcome& outcome, const std::string& subject) {
+  const absl::Status status = BrokerStatus(outcome.error_code, subject);
+  return outcome.message.empty() ? status : absl::Status(status.code(), absl::StrCat(subject, ": ", outcome.message));
+}
+
+BrokerConnections::Choice ControllerOf(const BrokerConnections& brokers) {
+  return [&brokers]() -> absl::StatusOr<int32_t> {
     if (brokers.metadata().controller < 0) return absl::UnavailableError("the cluster has no controller");
     return brokers.metadata().controller;
   };
-  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome, brokers.SendOnce(controller, change));
-  return TopicStatus(outcome, topic);
+}
+
+absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, const TopicChange& change) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome, brokers.SendOnce(ControllerOf(brokers), change));
+  return OutcomeStatus(outcome, topic);
 }
 
 absl::StatusOr<kafka::Settings> SettingsOf(BrokerConnections& brokers, const std::string& topic) {
-  SYNOD_ASSIGN_OR_RETURN(auto found, brokers.AskAny([&](auto& to) { return kafka::DescribeTopicSettings(to, topic); }));
-  SYNOD_RETURN_IF_ERROR(TopicStatus(found.outcome, topic));
+  SYNOD_ASSIGN_OR_RETURN(auto found, brokers.AskAny([&](auto& to) {
+    return kafka::DescribeSettings(to, kafka::ConfigResource::kTopic, topic);
+  }));
+  SYNOD_RETURN_IF_ERROR(OutcomeStatus(found.outcome, topic));
   return std::move(found.settings);
 }
 

@@ -16,6 +16,11 @@
 
 namespace synod::cli {
 
+// With the broker's own words where it has some: "Replication factor: 3 larger than available brokers: 1."
+absl::Status OutcomeStatus(const kafka::Outcome& outcome, const std::string& subject);
+// For BrokerConnections::SendOnce.
+BrokerConnections::Choice ControllerOf(const BrokerConnections& brokers);
+
 using TopicChange = std::function<absl::StatusOr<kafka::Outcome>(kafka::KafkaConnection&)>;
 // Sends a change of `topic` to the controller. AlreadyExists; NotFound; FailedPrecondition: it refuses, and says why.
 absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, const TopicChange& change);

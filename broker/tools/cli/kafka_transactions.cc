@@ -73,28 +73,10 @@ absl::StatusOr<int32_t> FindTransactionCoordinator(BrokerConnections& brokers, c
 }
 
 absl::Status SendAbort(BrokerConnections& brokers, const KafkaTransaction& transaction) {
-  const auto led = brokers.ByLeader(transaction.partitions);
-  if (led.empty()) {
-    // There is no leader to send a marker to. A new producer with the same id has the same effect.
-    broker::protocol::InitProducerIdRequest request;
-    request.transactional_id = transaction.id;
-    request.transaction_timeout_ms = transaction.timeout_ms;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, transaction.coordinator, request, 4));
-    return TransactionStatus(transaction.coordinator, response.error_code);
-  }
-  // Any participant will do, and the coordinator is known to respond.
-  const auto& [leader, partitions] =
-      *(led.contains(transaction.coordinator) ? led.find(transaction.coordinator) : led.begin());
-  broker::protocol::WriteTxnMarkersRequest request;
-  auto& marker = request.markers.emplace_back();
-  marker.producer_id = transaction.producer_id;
-  marker.producer_epoch = transaction.producer_epoch;
-  marker.topics.push_back({partitions[0].topic, {partitions[0].partition}});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallBroker(brokers, leader, request, 1));
-  if (response.markers.empty() || response.markers[0].topics.empty() ||
-      response.markers[0].topics[0].partitions.empty())
-    return absl::UnavailableError(absl::StrCat("broker ", leader, " sent an empty response"));
-  return TransactionStatus(leader, response.markers[0].topics[0].partitions[0].error_code);
+  const int32_t id = kafka::BrokerForAbort(brokers.metadata(), transaction);
+  const auto abort = [&](auto& to) { return kafka::AbortTransaction(to, brokers.metadata(), transaction); };
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome, brokers.Ask(id, abort));
+  return TransactionStatus(id, outcome.error_code);
 }
 
 }  // namespace
@@ -154,10 +136,9 @@ absl::Status AbortTransaction(BrokerConnections& brokers, const KafkaTransaction
   const absl::Status status = SendAbort(brokers, transaction);
   if (absl::IsAborted(status) || absl::IsUnavailable(status)) return absl::DeadlineExceededError(status.message());
   SYNOD_RETURN_IF_ERROR(status);
-  // A leader also reports success if the producer has committed in the meantime.
   const auto after = DescribeTransaction(brokers, transaction.id);
   if (!after.ok()) return absl::DeadlineExceededError(after.status().message());
-  if (after->state.ends_with("Abort") || after->state == "Empty") return absl::OkStatus();
+  if (after->aborted()) return absl::OkStatus();
   return absl::DeadlineExceededError(
       absl::StrCat("a producer is using ", transaction.id, ", whose state is now ", after->state));
 }

@@ -8,9 +8,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/produce_refusals.h"
 #include "broker/tools/cli/record_text.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
@@ -39,6 +41,7 @@ class Outcomes {
       production_.Written(message.partition, message.offset);
       return;
     }
+    if (production_.failed() == 0) first_error_ = message.err;
     production_.Failed(rd_kafka_err2str(message.err));
     const absl::Status status = KafkaStatus(message.err, "");
     unanswered_ = unanswered_ || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
@@ -53,6 +56,7 @@ class Outcomes {
                             "`"));
   }
   const Production& production() const { return production_; }
+  rd_kafka_resp_err_t first_error() const { return first_error_; }
   int Code() const {
     if (production_.failed() == 0) return kExitOk;
     return unknown_ ? kExitUnknown : unanswered_ ? kExitUnavailable : kExitRefused;
@@ -60,6 +64,7 @@ class Outcomes {
 
  private:
   Production production_;
+  rd_kafka_resp_err_t first_error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
   bool unanswered_ = false, unknown_ = false, told_created_ = false;
 };
 
@@ -97,7 +102,11 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
   int64_t number = 0;
   InputLines lines(env.io.in, o.raw ? InputLines::Mode::kRaw : InputLines::Mode::kKeepCr);
   for (std::string line; !interrupts.interrupted() && lines.Next(&line) && !interrupts.interrupted();) {
-    ++number;
+    if (++number == 1 && !o.raw && line.find('\r') != std::string::npos) {
+      env.Notice(line.find('\r') + 1 == line.size()
+                     ? "the lines end with CRLF, and each record keeps its CR; to remove it, use `tr -d '\\r'`"
+                     : "only LF ends a record, so the first one includes a CR; to split at it, use `tr '\\r' '\\n'`");
+    }
     client::Data key = o.key;
     if (o.key_separator.has_value()) {
       auto parted = SplitKey(line, *o.key_separator);
@@ -157,6 +166,13 @@ int Produce(Environment& env, ProduceOptions o) {
   std::string notice;
   if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
   if (!notice.empty()) env.Notice(notice);
+  if (std::ranges::count(o.values, "-") > 0) {
+    if (o.values.size() > 1 || env.shell)
+      return env.UsageError("the VALUE - stands for all of standard input; use it alone, and not in the shell");
+    client::Data value;
+    if (const int code = env.ReadData("-", /*hex=*/false, &value); code != kExitOk) return code;
+    o.values = {*std::move(value)};
+  }
   // Unlike a producer, this client does not create a topic by asking for it.
   const BrokerAccess asking = ConnectToBrokers(env);
   if (asking.brokers == nullptr) return asking.code;
@@ -197,7 +213,16 @@ int Produce(Environment& env, ProduceOptions o) {
   }
   if (production.failed() > 0) {
     const std::string trouble = client.TakeTrouble();
-    (void)env.Refuse(production.Failures() + (trouble.empty() ? "" : " (" + trouble + ")"));
+    // If connections broke, that is the cause, and asking would only add another timeout.
+    const std::string cause = trouble.empty() ? ExplainRefusal(*asking.brokers, o.topic, outcomes.first_error(),
+                                                               o.key.has_value() || o.key_separator.has_value())
+                                              : trouble;
+    (void)env.Refuse(production.Failures() + (cause.empty() ? "" : " (" + cause + ")"));
+  }
+  if (const size_t online = asking.brokers->metadata().brokers.size(); missing && online > 1) {
+    const auto created = asking.brokers->Topic(o.topic);
+    if (created.ok() && CountReplicas({{o.topic, *created}}).replicas == 1)
+      env.Notice(OneReplicaAdvice(o.topic, online));
   }
   if (!stopped.ok()) return FailBrokers(env, stopped, o.topic);
   const int code = outcomes.Code();
@@ -211,7 +236,8 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb =
       app.add_subcommand("produce", "Produce records to a topic, from arguments or lines of standard input");
   verb->add_option("TOPIC", o->topic, "Name of the topic")->required();
-  verb->add_option("VALUE", o->values, "One record per argument (default: one per line of standard input)");
+  verb->add_option("VALUE", o->values,
+                   "One record per argument, or - for all of standard input as one record (default: one per line)");
   verb->add_option("-k,--key", o->key, "Key of all the records, which puts them in one partition, in order");
   verb->add_option("-K,--key-separator", o->key_separator,
                    "Split each input line into key and value at this separator");
@@ -242,6 +268,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n"
       "  synod produce orders 'two apples'\n"
       "  synod produce orders -K : < orders.txt\n"
+      "  synod produce images --key logo - < logo.png\n"
       "  tail -F app.log | synod produce logs --compression zstd --header host=web1\n"
       "  synod produce profiles --key bob --null");
   verb->callback([o, &env, &run] { run = [o, &env] { return Produce(env, *o); }; });

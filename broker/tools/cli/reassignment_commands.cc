@@ -29,14 +29,6 @@ constexpr char kHowToResume[] =
     "Moves that have started continue, with their throttles. Run the command again to resume, or with --cancel to take "
     "them back";
 
-struct MoveArguments {
-  bool rebalance = false, dry_run = false, cancel = false;
-  std::vector<int32_t> brokers;
-  std::vector<std::string> topics;
-  std::string throttle = "50M", stall_timeout = "2m", by = "replicas";
-  size_t max_moves = 10;
-};
-
 std::string MoveBytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
 
 JsonValue MoveJson(const char* event, const PartitionMove& move) {
@@ -209,6 +201,11 @@ class MoveCommand {
   }
 
   int Conclude() {
+    if (const size_t factor = options_.goal.replication_factor; factor > 0 && !options_.cancel) {
+      Print(MoveTotalsJson("done", run_.Totals()),
+            absl::StrCat("Topic ", *options_.goal.topics.begin(), " has replication factor ", factor, "."));
+      return kExitOk;
+    }
     if (options_.cancel || options_.goal.rebalance) {
       const char* const balanced =
           options_.goal.by_bytes ? "Bytes and preferred leaders are as even as moves of single replicas make them."
@@ -260,6 +257,8 @@ class MoveCommand {
   Progress bar_{env_.ProgressStream(), "", 0};
 };
 
+}  // namespace
+
 int MoveReplicas(Environment& env, const MoveArguments& arguments) {
   const std::optional<int64_t> throttle = ParseByteRate(arguments.throttle);
   if (!throttle.has_value()) return env.UsageError(NotAThrottle(arguments.throttle));
@@ -275,39 +274,44 @@ int MoveReplicas(Environment& env, const MoveArguments& arguments) {
   if (options.security == nullptr) return code;
   options.goal.leaving.insert(arguments.brokers.begin(), arguments.brokers.end());
   options.goal.rebalance = arguments.rebalance;
+  options.goal.replication_factor = arguments.replication_factor;
   options.goal.by_bytes = arguments.by == "bytes";
   options.goal.topics.insert(arguments.topics.begin(), arguments.topics.end());
   options.throttle = *throttle;
   options.max_moves = arguments.max_moves;
   options.cancel = arguments.cancel;
   options.broker_timeout = std::min(options.broker_timeout, env.settings.timeout);
-  MoveCommand command(
-      env, client, options,
-      arguments.rebalance ? "topic rebalance" : "broker drain " + absl::StrJoin(arguments.brokers, " "));
+  std::string name = arguments.rebalance ? "topic rebalance" : "broker drain " + absl::StrJoin(arguments.brokers, " ");
+  if (arguments.replication_factor > 0) name = "topic alter " + arguments.topics.front();
+  MoveCommand command(env, client, options, name);
   return arguments.dry_run ? command.DryRun() : command.Execute(*stall_timeout);
 }
 
-void AddMoveOptions(CLI::App* verb, const std::shared_ptr<MoveArguments>& arguments, Environment& env, Run& run) {
-  verb->add_option("--throttle", arguments->throttle,
-                   "Bytes per second that each broker may copy, with an optional K, M or G (default 50M; 0: no limit)");
-  verb->add_option("--max-moves", arguments->max_moves, "Partitions that move at the same time (default 10)")
-      ->check(CLI::Range(1, 200));
-  verb->add_option("--stall-timeout", arguments->stall_timeout,
-                   "Fail with the reason after this TIME without progress (default 2m)");
-  verb->add_flag("--dry-run", arguments->dry_run, "Print the moves and change nothing");
-  verb->add_flag("--cancel", arguments->cancel,
-                 "Take back the unfinished moves of an interrupted drain or rebalance, and remove its throttles");
-  verb->footer("The command can be interrupted; run it again to resume. It needs --servers, not --brokers.");
-  verb->callback([arguments, &env, &run] { run = [arguments, &env] { return MoveReplicas(env, *arguments); }; });
+void AddMoveOptions(CLI::App* verb, MoveArguments* arguments, CLI::Option* needed) {
+  const std::vector<CLI::Option*> options = {
+      verb->add_option(
+          "--throttle", arguments->throttle,
+          "Bytes per second that each broker may copy, with an optional K, M or G (default 50M; 0: no limit)"),
+      verb->add_option("--max-moves", arguments->max_moves, "Partitions that move at the same time (default 10)")
+          ->check(CLI::Range(1, 200)),
+      verb->add_option("--stall-timeout", arguments->stall_timeout,
+                       "Fail with the reason after this TIME without progress (default 2m)"),
+      verb->add_flag("--dry-run", arguments->dry_run, "Print the moves and change nothing"),
+      verb->add_flag("--cancel", arguments->cancel,
+                     "Take back the unfinished moves of an interrupted command, and remove its throttles")};
+  for (CLI::Option* const option : options) {
+    if (needed != nullptr) option->needs(needed);
+  }
+  verb->footer(
+      "A move of replicas can be interrupted; run the command again to resume. It needs --servers, not --brokers.");
 }
-
-}  // namespace
 
 void AddDrain(CLI::App& broker, Environment& env, Run& run) {
   auto arguments = std::make_shared<MoveArguments>();
   CLI::App* verb = broker.add_subcommand("drain", "Move all replicas off brokers, whether they are running or not");
   verb->add_option("ID", arguments->brokers, "Ids of the brokers")->required()->check(CLI::Range(0, INT32_MAX));
-  AddMoveOptions(verb, arguments, env, run);
+  AddMoveOptions(verb, arguments.get());
+  verb->callback([arguments, &env, &run] { run = [arguments, &env] { return MoveReplicas(env, *arguments); }; });
 }
 
 void AddRebalance(CLI::App& topic, Environment& env, Run& run) {
@@ -320,7 +324,8 @@ void AddRebalance(CLI::App& topic, Environment& env, Run& run) {
   verb->add_option("--exclude", arguments->brokers, "Leave this broker without replicas of the topics; repeatable")
       ->allow_extra_args(false)
       ->check(CLI::Range(0, INT32_MAX));
-  AddMoveOptions(verb, arguments, env, run);
+  AddMoveOptions(verb, arguments.get());
+  verb->callback([arguments, &env, &run] { run = [arguments, &env] { return MoveReplicas(env, *arguments); }; });
 }
 
 }  // namespace synod::cli

@@ -170,7 +170,8 @@ void ReassignmentRun::TrackMoves() {
     if (!partition.moving() || running_.contains(name)) continue;
     const bool on_leaving = std::any_of(partition.replicas.begin(), partition.replicas.end(),
                                         [&goal](int32_t id) { return goal.leaving.contains(id); });
-    if (owned_.contains(name) || (goal.Covers(name.topic) && (goal.rebalance || on_leaving)))
+    if (owned_.contains(name) ||
+        (goal.Covers(name.topic) && (goal.rebalance || goal.replication_factor > 0 || on_leaving)))
       running_[name].move = MoveTo(name, partition.Target());
   }
 }

@@ -1,4 +1,4 @@
-// Carries out a drain or a rebalance.
+// Carries out a drain, a rebalance or a change of the replication factor.
 #pragma once
 
 #include <cstddef>

@@ -16,6 +16,18 @@ std::string Records(int64_t count) {
   return Grouped(static_cast<uint64_t>(count)) + (count == 1 ? " record" : " records");
 }
 
+// Control characters can only be in its strings, where an escape means the same.
+std::string SafeJson(const std::string& json) {
+  std::string safe;
+  for (size_t at = 0, end = 0; at < json.size(); at = end) {
+    const auto plain = [&json](size_t i) { return static_cast<unsigned char>(json[i]) < 0x7f; };
+    while (end < json.size() && plain(end) == plain(at)) ++end;
+    const std::string run = json.substr(at, end - at), quoted = plain(at) ? "" : JsonText(run);
+    safe += plain(at) ? run : quoted.substr(1, quoted.size() - 2);
+  }
+  return safe;
+}
+
 // nullopt: there is no such field.
 std::optional<std::string> RecordField(const Record& record, char letter) {
   const auto length = [](const client::Data& data) { return data.has_value() ? absl::StrCat(data->size()) : "-1"; };
@@ -56,12 +68,23 @@ std::string RecordText(const Record& record, const std::optional<std::string>& k
 }
 
 std::string RecordJson(const Record& record) {
-  JsonValue json = {{"topic", record.topic},       {"partition", record.partition},
-                    {"offset", record.offset},     {"timestamp_ms", NullIfNegative(record.timestamp_ms)},
-                    {"key", DataJson(record.key)}, {"value", DataJson(record.value)}};
-  for (const auto& [name, value] : record.headers)
-    json["headers"].push_back({{"name", name}, {"value", DataJson(value)}});
-  return JsonText(json);
+  std::string text = JsonText({{"topic", record.topic},
+                               {"partition", record.partition},
+                               {"offset", record.offset},
+                               {"timestamp_ms", NullIfNegative(record.timestamp_ms)}});
+  text.pop_back();
+  // Decoded JSON is inserted as text, because JsonText would round its numbers.
+  const auto add = [&text](const char* name, const client::Data& data, const std::optional<Record::Schema>& schema) {
+    const bool decoded = schema.has_value() && schema->error.empty();
+    absl::StrAppend(&text, ",\"", name, "\":", decoded ? SafeJson(*data) : JsonText(DataJson(data)));
+    if (schema.has_value()) absl::StrAppend(&text, ",\"", name, "_schema_id\":", JsonText(schema->id));
+    if (schema.has_value() && !decoded) absl::StrAppend(&text, ",\"", name, "_error\":", JsonText(schema->error));
+  };
+  add("key", record.key, record.key_schema);
+  add("value", record.value, record.value_schema);
+  JsonValue headers = JsonValue::array();
+  for (const auto& [name, value] : record.headers) headers.push_back({{"name", name}, {"value", DataJson(value)}});
+  return absl::StrCat(text, headers.empty() ? "" : ",\"headers\":" + JsonText(headers), "}");
 }
 
 std::string WithEscapesReplaced(std::string_view text) {

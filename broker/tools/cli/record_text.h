@@ -21,6 +21,12 @@ struct Record {
   int64_t timestamp_ms = -1;  // -1: none
   client::Data key, value;    // null is not empty: it deletes the key in a compacted topic
   std::vector<std::pair<std::string, client::Data>> headers;
+
+  // Of a key or value that names a schema. Without an error, the field holds JSON instead of its bytes.
+  struct Schema {
+    std::string id, error;
+  };
+  std::optional<Schema> key_schema = {}, value_schema = {};
 };
 // The value, behind key and separator if there is a separator. A null is nothing.
 std::string RecordText(const Record& record, const std::optional<std::string>& key_separator);

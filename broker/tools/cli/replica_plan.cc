@@ -51,6 +51,8 @@ class ReplicaPlanner {
 
   absl::StatusOr<Assignment> Plan() {
     for (size_t index = 0; index < partitions_.size(); ++index) SYNOD_RETURN_IF_ERROR(Evacuate(index));
+    for (size_t index = 0; index < partitions_.size() && goal_.replication_factor > 0; ++index)
+      SYNOD_RETURN_IF_ERROR(Resize(index));
     if (goal_.rebalance) {
       for (size_t index = 0; index < partitions_.size(); ++index) SpreadOverRacks(index);
       for (bool moved = true; moved;) moved = goal_.by_bytes ? MoveBytes() : MoveOneReplica();
@@ -88,17 +90,45 @@ class ReplicaPlanner {
     });
   }
 
+  // Counts one replica more or fewer on the broker, if it is live.
+  void Account(size_t index, int32_t id, int change) {
+    const auto broker = brokers_.find(id);
+    if (broker == brokers_.end()) return;
+    if (change > 0) broker->second.held.insert(index);
+    if (change < 0) broker->second.held.erase(index);
+    broker->second.bytes += change * partitions_[index].bytes;
+    broker->second.of_topic[partitions_[index].topic] += change;
+  }
+
   void Move(size_t index, int32_t from, int32_t to) {
+    std::ranges::replace(partitions_[index].replicas, from, to);
+    Account(index, from, -1);
+    Account(index, to, 1);
+  }
+
+  absl::Status Resize(size_t index) {
     Partition& partition = partitions_[index];
-    std::replace(partition.replicas.begin(), partition.replicas.end(), from, to);
-    if (const auto source = brokers_.find(from); source != brokers_.end()) {
-      source->second.held.erase(index);
-      source->second.bytes -= partition.bytes;
-      --source->second.of_topic[partition.topic];
+    while (partition.replicas.size() < goal_.replication_factor) {
+      const std::optional<int32_t> to = Destination(partition);
+      if (!to.has_value()) {
+        return absl::FailedPreconditionError(absl::StrCat("replication factor ", goal_.replication_factor,
+                                                          " needs as many brokers, but only ", brokers_.size(),
+                                                          " are running; start another broker first"));
+      }
+      partition.replicas.push_back(*to);
+      Account(index, *to, 1);
     }
-    brokers_[to].held.insert(index);
-    brokers_[to].bytes += partition.bytes;
-    ++brokers_[to].of_topic[partition.topic];
+    const auto surplus = [&](int32_t id) {
+      if (!brokers_.contains(id)) return std::tuple(true, int64_t{0}, size_t{0});
+      return std::tuple(false, InRack(partition, brokers_[id].rack), brokers_[id].held.size());
+    };
+    while (partition.replicas.size() > goal_.replication_factor) {
+      // From the back, so that the preferred leader stays in a tie.
+      const int32_t id = *std::ranges::max_element(partition.replicas.rbegin(), partition.replicas.rend(), {}, surplus);
+      std::erase(partition.replicas, id);
+      Account(index, id, -1);
+    }
+    return absl::OkStatus();
   }
 
   // The best broker for one more replica; nullopt if all have one.

@@ -17,10 +17,11 @@ using Assignment = std::map<TopicPartition, std::vector<int32_t>>;
 using PartitionSizes = std::map<TopicPartition, int64_t>;  // of one replica, in bytes
 
 struct PlacementGoal {
-  std::set<int32_t> leaving;     // brokers that keep no replica of the topics
-  bool rebalance = false;        // also even out the other brokers
-  std::set<std::string> topics;  // empty: all
-  bool by_bytes = false;         // even out bytes instead of the number of replicas
+  std::set<int32_t> leaving;      // brokers that keep no replica of the topics
+  bool rebalance = false;         // also even out the other brokers
+  std::set<std::string> topics;   // empty: all
+  bool by_bytes = false;          // even out bytes instead of the number of replicas
+  size_t replication_factor = 0;  // of the topics; 0: each partition keeps its own
 
   bool Covers(const std::string& topic) const { return topics.empty() || topics.contains(topic); }
 };
@@ -35,6 +36,9 @@ struct PlacementGoal {
 //
 // By bytes, it moves replicas until the brokers differ by at most a tenth of their mean, or no single move helps. A
 // partition that `sizes` lacks is empty.
+//
+// For a higher replication factor, replicas are added by the same rule. For a lower one, those on brokers that are down
+// are removed first, then those in the fullest rack, and then those on the fullest broker.
 //
 // FailedPrecondition: too few brokers stay for a replication factor, or a rebalance meets a broker that is down.
 absl::StatusOr<Assignment> PlanReplicas(const Assignment& current, const std::map<int32_t, std::string>& racks,

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/topic_setting_table.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
@@ -14,6 +15,7 @@
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/cli/setting_text.h"
 #include "broker/tools/cli/undelete_command.h"
 #include "broker/tools/client/topics.h"
 #include "coordinator/cli/format.h"
@@ -28,6 +30,7 @@ struct TopicOptions {
   int replication_factor = -1;
   std::vector<std::string> settings, removed;
   bool if_absent = false, if_there = false, force = false, all_settings = false;
+  MoveArguments move;
 };
 
 // What was done, as a line or as an object with `json` beside the topic.
@@ -40,6 +43,18 @@ int Done(Environment& env, const std::string& topic, const std::string& text, co
   return kExitOk;
 }
 
+// The brokers' built-in default is one replica, however many they are.
+void WarnOfOneReplica(Environment& env, BrokerConnections& brokers, const std::string& name) {
+  const size_t online = brokers.metadata().brokers.size();
+  if (online < 2) return;
+  const auto topic = brokers.Retry([&]() -> absl::StatusOr<kafka::Topic> {
+    auto found = brokers.Topic(name);
+    // The broker that is asked may not know the topic yet.
+    return absl::IsNotFound(found.status()) ? absl::AbortedError("") : std::move(found);
+  });
+  if (topic.ok() && CountReplicas({{name, *topic}}).replicas == 1) env.Notice(OneReplicaAdvice(name, online));
+}
+
 int Create(Environment& env, const TopicOptions& o) {
   auto settings = ParseSettings(o.settings);
   if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
@@ -50,7 +65,10 @@ int Create(Environment& env, const TopicOptions& o) {
       *access.brokers, o.name, [&](auto& to) { return kafka::CreateTopic(to, topic, access.brokers->timeout_ms()); });
   if (o.if_absent && absl::IsAlreadyExists(created)) return Done(env, o.name, "Kept " + o.name, "created", false);
   if (!created.ok()) return FailChange(env, created, o.name);
-  return Done(env, o.name, "Created " + o.name, "created");
+  const int code = Done(env, o.name, "Created " + o.name, "created");
+  for (const std::string& line : BareNumbersExplained(o.settings)) env.Notice(line);
+  if (o.replication_factor <= 1 && !env.settings.json) WarnOfOneReplica(env, *access.brokers, o.name);
+  return code;
 }
 
 int ListTopics(Environment& env) {
@@ -153,7 +171,7 @@ int Describe(Environment& env, const TopicOptions& o) {
   env.io.out << AlignedTable(rows);
   rows = {{"SETTING", "VALUE", "SET FOR"}};
   for (const auto& [key, setting] : *settings)
-    rows.push_back({key, setting.value.value_or(""),
+    rows.push_back({key, SettingText(key, setting.value.value_or("")),
                     setting.is_own       ? "this topic"
                     : setting.is_default ? ""
                                          : "all topics"});
@@ -184,38 +202,56 @@ int Delete(Environment& env, const TopicOptions& o) {
   return code;
 }
 
+int AlterReplicationFactor(Environment& env, const TopicOptions& o) {
+  MoveArguments move = o.move;
+  move.topics = {o.name};
+  return MoveReplicas(env, move);
+}
+
 int Alter(Environment& env, const TopicOptions& o) {
+  if (o.move.replication_factor > 0) return AlterReplicationFactor(env, o);
   auto settings = ParseSettings(o.settings);
   if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
-  if (o.partitions < 0 && settings->empty() && o.removed.empty())
-    return env.UsageError("topic alter needs one of --partitions, --config, --remove-config");
+  const bool has_settings = !settings->empty() || !o.removed.empty();
+  if (o.partitions < 0 && !has_settings)
+    return env.UsageError("topic alter needs one of --partitions, --replication-factor, --config, --remove-config");
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
-  if (!settings->empty() || !o.removed.empty()) {
+  if (has_settings) {
     // Kafka before 2.3 can only replace all settings at once. Of two concurrent changes, the later one wins.
     auto present = SettingsOf(*access.brokers, o.name);
     if (!present.ok()) return FailBrokers(env, present.status(), o.name);
+    for (const std::string& name : o.removed) {
+      if (present->contains(name) || broker::cluster::FindTopicSetting(name) != nullptr) continue;
+      return env.Refuse(absl::StrCat("--remove-config ", name, ": there is no such config; `synod topic describe ",
+                                     o.name, " --settings` lists them"));
+    }
     const absl::Status replaced = ChangeTopic(*access.brokers, o.name, [&](auto& to) {
       return kafka::ReplaceTopicSettings(to, o.name, Changed(*present, *settings, o.removed));
     });
     if (!replaced.ok()) return FailChange(env, replaced, o.name);
+    for (const std::string& line : BareNumbersExplained(o.settings)) env.Notice(line);
   }
   if (o.partitions >= 0) {
     const absl::Status added = ChangeTopic(*access.brokers, o.name, [&](auto& to) {
       return kafka::CreatePartitions(to, o.name, o.partitions, access.brokers->timeout_ms());
     });
+    if (!added.ok() && has_settings) env.Notice("the configs were changed, but adding partitions failed");
     if (!added.ok()) return FailChange(env, added, o.name);
   }
   return Done(env, o.name, "Altered " + o.name, "altered");
 }
 
+constexpr char kConfigHelp[] =
+    "Set a topic config, NAME=VALUE, with a unit such as 7d or 10G where one fits; repeatable";
 constexpr char kExamples[] =
     "docs/topics.md describes the topic configs, and how adding partitions changes the partition of a key.\n"
     "Examples:\n"
-    "  synod topic create orders --partitions 6 --replication-factor 3 --config retention.ms=86400000\n"
+    "  synod topic create orders --partitions 6 --replication-factor 3 --config retention.ms=7d\n"
     "  synod topic list\n"
     "  synod topic describe orders --settings\n"
     "  synod topic alter orders --partitions 12 --remove-config retention.ms\n"
+    "  synod topic alter orders --replication-factor 3\n"
     "  synod topic rebalance --dry-run\n"
     "  synod topic delete orders";
 
@@ -243,8 +279,7 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
       ->add_option("-r,--replication-factor", created->replication_factor,
                    "Replicas per partition (default: the brokers' default.replication.factor)")
       ->check(CLI::Range(1, 32'767));
-  create->add_option("-c,--config", created->settings, "Set a topic config, NAME=VALUE; repeatable")
-      ->allow_extra_args(false);
+  create->add_option("-c,--config", created->settings, kConfigHelp)->allow_extra_args(false);
   create->add_flag("--if-absent", created->if_absent, "If the topic exists, succeed and leave it unchanged");
   group->add_subcommand("list", "List the topics with their numbers of under-replicated and offline partitions")
       ->callback([&env, &run] { run = [&env] { return ListTopics(env); }; });
@@ -256,19 +291,26 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   remove->add_flag("--if-there", removed->if_there, "Succeed if the topic does not exist");
   remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
   AddRebalance(*group, env, run);
+  AddPartitionVerbs(*group, env, run);
   AddQuarantineVerbs(*group, env, run);
   AddTopicBackupVerb(*group, env, run);
   AddTopicRestoreVerb(*group, env, run);
   AddKafkaAclVerbs(*group, env, run);
-  auto [alter, altered] = add("alter", "Add partitions to a topic, or change its configs", &Alter);
+  auto [alter, altered] =
+      add("alter", "Add partitions to a topic, or change its replication factor or its configs", &Alter);
   alter->add_option("-p,--partitions", altered->partitions, "New total number of partitions; it can only increase")
       ->check(partitions);
-  alter->add_option("-c,--config", altered->settings, "Set a topic config, NAME=VALUE; repeatable")
-      ->allow_extra_args(false);
+  alter->add_option("-c,--config", altered->settings, kConfigHelp)->allow_extra_args(false);
   alter
       ->add_option("--remove-config", altered->removed,
                    "Remove a topic config, so that the brokers' default applies; repeatable")
       ->allow_extra_args(false);
+  CLI::Option* const factor = alter
+                                  ->add_option("-r,--replication-factor", altered->move.replication_factor,
+                                               "Add or remove replicas until each partition has this many, and wait")
+                                  ->check(CLI::Range(1, 32'767))
+                                  ->excludes("--partitions", "--config", "--remove-config");
+  AddMoveOptions(alter, &altered->move, factor);
 }
 
 }  // namespace synod::cli

@@ -141,6 +141,21 @@ void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
     verdict->advice = absl::StrCat("When the work is done, run `synod broker maintenance ", *ids.begin(), " --end`.");
 }
 
+// Not during an outage, which has more urgent things to say.
+void AddUnreplicatedTopics(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  constexpr size_t kMaxNamed = 10;
+  const std::set<std::string>& topics = cluster.unreplicated_topics;
+  if (topics.empty() || cluster.online.size() < 2 || verdict->level != "ok") return;
+  const size_t named = std::min(topics.size(), kMaxNamed);
+  const std::string names = absl::StrJoin(topics.begin(), std::next(topics.begin(), static_cast<int>(named)), ", ");
+  absl::StrAppend(&verdict->summary, topics.size() == 1 ? " Topic " : " Topics ", Printable(names),
+                  topics.size() > named ? absl::StrCat(" and ", topics.size() - named, " more") : "",
+                  topics.size() == 1 ? " has" : " have", " only one replica.");
+  absl::StrAppend(&verdict->advice, verdict->advice.empty() ? "" : " ",
+                  "To survive the loss of a disk, run `synod topic alter ", Printable(*topics.begin()),
+                  " --replication-factor ", std::min<size_t>(cluster.online.size(), 3), "`.");
+}
+
 }  // namespace
 
 std::string BrokerNames(const std::set<int32_t>& ids) {
@@ -150,6 +165,7 @@ std::string BrokerNames(const std::set<int32_t>& ids) {
 void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const std::vector<int32_t>& replicas,
                                  const std::vector<int32_t>& in_sync, const std::vector<int32_t>& adding) {
   ++partitions;
+  if (replicas.size() == 1) unreplicated_topics.insert(topic);
   for (const int32_t id : replicas) ++duties[id].replicas;
   if (online.contains(leader)) {
     ++duties[leader].leads;
@@ -205,6 +221,7 @@ HealthVerdict ClusterHealth::Assess() const {
   AddLogDirFaults(*this, &verdict);
   AddLinkState(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
+  AddUnreplicatedTopics(*this, &verdict);
   return verdict;
 }
 

@@ -48,7 +48,8 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem, then a faulty log directory, the links, and the brokers in maintenance.
+  // Names the worst problem, then a faulty log directory, the links, the brokers in maintenance, and the
+  // topics with one replica, which are no fault.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;
@@ -70,9 +71,10 @@ struct ClusterHealth {
   std::map<int32_t, std::vector<Degraded>> degraded;  // by leader
   size_t partitions = 0;
   size_t without_leader = 0;
-  size_t under_replicated = 0;  // as in Kafka's metrics, not those without a leader
-  std::set<int32_t> awaited;    // offline brokers that can lead a partition which has no leader
-  std::string stranded_topic;   // the first with a partition that has no leader, and no such broker
+  size_t under_replicated = 0;                // as in Kafka's metrics, not those without a leader
+  std::set<int32_t> awaited;                  // offline brokers that can lead a partition which has no leader
+  std::set<std::string> unreplicated_topics;  // some partition has one replica
+  std::string stranded_topic;                 // the first with a partition that has no leader, and no such broker
 
   size_t below_min_insync = 0;  // counted by ApplyMinInsync
 

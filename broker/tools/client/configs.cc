@@ -10,19 +10,25 @@ namespace synod::kafka {
 namespace {
 
 constexpr auto kTopicResource = static_cast<int8_t>(ConfigResource::kTopic);
-constexpr int8_t kTopicSource = 1, kDefaultSource = 5;
+constexpr int8_t kTopicSource = 1, kBrokerSource = 2, kAllBrokersSource = 3, kDefaultSource = 5;
 
 }  // namespace
 
-absl::StatusOr<TopicSettings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic) {
+absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,
+                                                   const std::string& name) {
   broker::protocol::DescribeConfigsRequest request;
-  request.resources.push_back({kTopicResource, topic, std::nullopt});
+  request.resources.push_back({static_cast<int8_t>(type), name, std::nullopt});
   SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {1, 4}));
-  TopicSettings found;
+  const int8_t own = type == ConfigResource::kTopic ? kTopicSource : name.empty() ? kAllBrokersSource : kBrokerSource;
+  DescribedSettings found;
   SYNOD_ASSIGN_OR_RETURN(found.outcome, OnlyOutcome(response.results));
   for (const auto& config : response.results[0].configs)
-    found.settings[config.name] = {config.value, config.config_source == kDefaultSource,
-                                   config.config_source == kTopicSource};
+    found.settings[config.name] = {config.value,
+                                   config.config_source == kDefaultSource,
+                                   config.config_source == own,
+                                   config.config_source == kAllBrokersSource,
+                                   config.read_only,
+                                   config.is_sensitive};
   return found;
 }
 

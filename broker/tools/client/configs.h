@@ -15,20 +15,26 @@ namespace synod::kafka {
 struct Setting {
   std::optional<std::string> value;
   bool is_default = false;  // nobody has set it anywhere
-  bool is_own = false;      // set for this topic
+  bool is_own = false;      // set for this topic or broker; if all brokers were described, for all
+  bool is_shared = false;   // set dynamically for all brokers
+  bool read_only = false;
+  bool secret = false;  // brokers withhold its value
 };
 using Settings = std::map<std::string, Setting>;
 using SettingValues = std::map<std::string, std::string>;
 using SettingChanges = std::map<std::string, std::optional<std::string>>;  // nullopt: back to the default
 
-struct TopicSettings {
+struct DescribedSettings {
   Outcome outcome;
   Settings settings;  // all that are in force
 };
-absl::StatusOr<TopicSettings> DescribeTopicSettings(KafkaConnection& connection, const std::string& topic);
 
-// The numbers are those of the protocol.
-enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4 };
+// The numbers are those of the protocol. A broker's name is its ID, or empty for the defaults of all brokers.
+enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4, kLogger = 8 };
+
+// Only a broker itself describes its settings.
+absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,
+                                                   const std::string& name);
 
 // Leaves the other settings as they are. Kafka serves it from 2.3 on.
 absl::StatusOr<Outcome> AlterSettings(KafkaConnection& connection, ConfigResource type, const std::string& name,

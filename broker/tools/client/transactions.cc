@@ -6,6 +6,21 @@
 #include "broker/tools/client/call.h"
 
 namespace synod::kafka {
+namespace {
+
+// Any participant with a leader will do, and the coordinator is known to respond. Null: none has a leader.
+const broker::TopicPartition* PartitionForAbort(const Metadata& metadata, const Transaction& transaction) {
+  const broker::TopicPartition* chosen = nullptr;
+  for (const broker::TopicPartition& name : transaction.partitions) {
+    const Partition* const partition = metadata.Find(name);
+    if (partition == nullptr || partition->leader < 0) continue;
+    if (partition->leader == transaction.coordinator) return &name;
+    if (chosen == nullptr) chosen = &name;
+  }
+  return chosen;
+}
+
+}  // namespace
 
 absl::StatusOr<Transactions> DescribeTransactions(KafkaConnection& connection, int32_t coordinator,
                                                   const std::vector<std::string>& ids) {
@@ -47,6 +62,34 @@ absl::StatusOr<Transactions> ListTransactions(KafkaConnection& connection, int32
   all.truncated = response.transaction_states.size() > limit;
   if (unfinished_only) std::erase_if(all.transactions, [](const auto& one) { return !one.open() && !one.decided(); });
   return all;
+}
+
+int32_t BrokerForAbort(const Metadata& metadata, const Transaction& transaction) {
+  const broker::TopicPartition* const partition = PartitionForAbort(metadata, transaction);
+  return partition == nullptr ? transaction.coordinator : metadata.Find(*partition)->leader;
+}
+
+absl::StatusOr<Outcome> AbortTransaction(KafkaConnection& connection, const Metadata& metadata,
+                                         const Transaction& transaction) {
+  const broker::TopicPartition* const partition = PartitionForAbort(metadata, transaction);
+  if (partition == nullptr) {
+    // There is no leader to send a marker to. A new producer with the same id has the same effect.
+    broker::protocol::InitProducerIdRequest request;
+    request.transactional_id = transaction.id;
+    request.transaction_timeout_ms = transaction.timeout_ms;
+    SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 4));
+    return Outcome{response.error_code};
+  }
+  broker::protocol::WriteTxnMarkersRequest request;
+  auto& marker = request.markers.emplace_back();
+  marker.producer_id = transaction.producer_id;
+  marker.producer_epoch = transaction.producer_epoch;
+  marker.topics.push_back({partition->topic, {partition->partition}});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 1));
+  if (response.markers.empty() || response.markers[0].topics.empty() ||
+      response.markers[0].topics[0].partitions.empty())
+    return absl::UnavailableError("the response is empty");
+  return Outcome{response.markers[0].topics[0].partitions[0].error_code};
 }
 
 }  // namespace synod::kafka

@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "broker/model/ids.h"
 #include "broker/tools/client/connection.h"
+#include "broker/tools/client/metadata.h"
 
 namespace synod::kafka {
 
@@ -25,6 +26,7 @@ struct Transaction {
   bool open() const { return state == "Ongoing"; }
   // The outcome is stored, but some participant has not applied it.
   bool decided() const { return state.starts_with("Prepare"); }
+  bool aborted() const { return state.ends_with("Abort") || state == "Empty"; }
 };
 
 struct Transactions {
@@ -38,5 +40,12 @@ absl::StatusOr<Transactions> DescribeTransactions(KafkaConnection& connection, i
                                                   const std::vector<std::string>& ids);
 absl::StatusOr<Transactions> ListTransactions(KafkaConnection& connection, int32_t coordinator, bool unfinished_only,
                                               size_t limit);
+
+// The broker that AbortTransaction must be sent to.
+int32_t BrokerForAbort(const Metadata& metadata, const Transaction& transaction);
+// Aborts an open transaction and fences its producer. A broker also reports success if the producer has committed in
+// the meantime, so describe the transaction afterwards.
+absl::StatusOr<Outcome> AbortTransaction(KafkaConnection& connection, const Metadata& metadata,
+                                         const Transaction& transaction);
 
 }  // namespace synod::kafka

@@ -26,7 +26,9 @@ absl::StatusOr<SettingChanges> ReadSettingChanges(const Json& body, std::string*
   for (const auto& [key, value] : body.items()) {
     if (!value.is_string() && !value.is_null()) return MalformedBody("SettingChanges");
     settings[key] = value.is_null() ? std::nullopt : std::optional(value.get<std::string>());
-    absl::StrAppend(detail, detail->empty() ? "" : " ", key, "=", settings[key].value_or("(default)"));
+    const bool secret = key.ends_with(".password") || key.ends_with(".key") || key.ends_with(".jaas.config");
+    absl::StrAppend(detail, detail->empty() ? "" : " ", key, "=",
+                    secret ? "(hidden)" : settings[key].value_or("(default)"));
   }
   return settings;
 }
@@ -44,6 +46,10 @@ std::optional<int64_t> NumberMember(const Json& object, const char* member, uint
   const auto found = object.find(member);
   if (found == object.end() || !found->is_number_unsigned() || found->get<uint64_t>() > max) return std::nullopt;
   return found->get<int64_t>();
+}
+
+absl::Status MissingParameter(const char* name) {
+  return absl::InvalidArgumentError(absl::StrCat("the parameter ", name, " is required"));
 }
 
 }  // namespace
@@ -108,6 +114,66 @@ absl::StatusOr<Change> ReadCommitOffsets(Parameters& parameters, const Json& bod
   return Change{"OffsetCommit", "Group:" + name, detail, [=](Cluster& cluster, Groups& groups) {
                   return EmptyObjectIfOk(CommitOffsets(cluster, groups, name, offsets));
                 }};
+}
+
+absl::StatusOr<Change> ReadDeleteGroup(Parameters& parameters, const Json& /*body*/) {
+  const std::string name = parameters.RequiredText("name");
+  return Change{"DeleteGroups", "Group:" + name, "",
+                [=](Cluster& cluster, Groups& groups) { return EmptyObjectIfOk(DeleteGroup(cluster, groups, name)); }};
+}
+
+absl::StatusOr<Change> ReadDeleteTopic(Parameters& parameters, const Json& /*body*/) {
+  const std::string name = parameters.RequiredText("name");
+  return Change{"DeleteTopics", "Topic:" + name, "",
+                [=](Cluster& cluster, Groups&) { return EmptyObjectIfOk(DeleteTopic(cluster, name)); }};
+}
+
+absl::StatusOr<Change> ReadAddPartitions(Parameters& parameters, const Json& /*body*/) {
+  const std::string name = parameters.RequiredText("name");
+  const std::optional<int64_t> total = parameters.Integer("total", 1, INT32_MAX);
+  if (!total) return MissingParameter("total");
+  return Change{"CreatePartitions", "Topic:" + name, absl::StrCat("total=", *total), [=](Cluster& cluster, Groups&) {
+                  return EmptyObjectIfOk(AddPartitions(cluster, name, static_cast<int32_t>(*total)));
+                }};
+}
+
+absl::StatusOr<Change> ReadDeleteRecords(Parameters& parameters, const Json& /*body*/) {
+  const std::string name = parameters.RequiredText("name");
+  const std::optional<int32_t> partition = ReadPartition(parameters);
+  const std::optional<int64_t> before = parameters.Integer("before", 0, INT64_MAX);
+  if (!partition || !before) return MissingParameter(partition ? "before" : "partition");
+  return Change{"DeleteRecords", "Topic:" + name, absl::StrCat("partition=", *partition, " before=", *before),
+                [=](Cluster& cluster, Groups&) {
+                  return EmptyObjectIfOk(DeleteRecords(cluster, {name, *partition}, *before));
+                }};
+}
+
+absl::StatusOr<Change> ReadElection(Parameters& parameters, const Json& /*body*/) {
+  const std::string name = parameters.RequiredText("name");
+  const std::optional<int32_t> partition = ReadPartition(parameters);
+  const auto election = static_cast<kafka::Election>(parameters.Choice("type", {"preferred", "unclean"}));
+  const std::string detail = absl::StrCat(election == kafka::Election::kUnclean ? "unclean" : "preferred",
+                                          partition ? absl::StrCat(" partition=", *partition) : "");
+  return Change{"ElectLeaders", "Topic:" + name, detail, [=](Cluster& cluster, Groups&) -> absl::StatusOr<Json> {
+                  SYNOD_ASSIGN_OR_RETURN(const size_t elected, ElectLeaders(cluster, name, partition, election));
+                  return Json{{"elected", elected}};
+                }};
+}
+
+absl::StatusOr<Change> ReadAbort(Parameters& parameters, const Json& /*body*/) {
+  const std::string id = parameters.RequiredText("id");
+  const std::optional<int64_t> start_ms = parameters.Integer("start_time_ms", 0, INT64_MAX);
+  if (!start_ms) return MissingParameter("start_time_ms");
+  return Change{"AbortTransaction", "TransactionalId:" + id, absl::StrCat("start_time_ms=", *start_ms),
+                [=](Cluster& cluster, Groups&) { return EmptyObjectIfOk(AbortTransaction(cluster, id, *start_ms)); }};
+}
+
+absl::StatusOr<Change> ReadBrokerSettings(Parameters& parameters, const Json& body) {
+  const std::optional<int32_t> id = ReadBrokerId(parameters);
+  std::string detail;
+  SYNOD_ASSIGN_OR_RETURN(const SettingChanges settings, ReadSettingChanges(body, &detail));
+  return Change{"IncrementalAlterConfigs", "Broker:" + (id ? absl::StrCat(*id) : "(all)"), detail,
+                [=](Cluster& cluster, Groups&) { return EmptyObjectIfOk(AlterBrokerSettings(cluster, id, settings)); }};
 }
 
 }  // namespace synod::console::topics

@@ -1,4 +1,4 @@
-// Reads the parameters and the body of an operation that changes a topic or a group.
+// Reads the parameters and the body of an operation that changes something on the brokers.
 #pragma once
 
 #include <functional>
@@ -22,10 +22,22 @@ inline std::optional<int32_t> ReadPartition(Parameters& parameters) {
   return id ? std::optional(static_cast<int32_t>(*id)) : std::nullopt;
 }
 
+inline std::optional<int32_t> ReadBrokerId(Parameters& parameters) {
+  const std::optional<int64_t> id = parameters.Integer("id", 0, INT32_MAX);
+  return id ? std::optional(static_cast<int32_t>(*id)) : std::nullopt;
+}
+
 // InvalidArgument: the body is malformed. The caller checks `parameters` afterwards.
 absl::StatusOr<Change> ReadCreateTopic(Parameters& parameters, const Json& body);
 absl::StatusOr<Change> ReadAlterSettings(Parameters& parameters, const Json& body);
 absl::StatusOr<Change> ReadProduce(Parameters& parameters, const Json& body);
 absl::StatusOr<Change> ReadCommitOffsets(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadDeleteGroup(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadDeleteTopic(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadAddPartitions(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadDeleteRecords(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadElection(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadAbort(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadBrokerSettings(Parameters& parameters, const Json& body);
 
 }  // namespace synod::console::topics

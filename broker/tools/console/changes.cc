@@ -9,6 +9,7 @@
 #include "broker/model/record_batch.h"
 #include "broker/tools/client/call.h"
 #include "broker/tools/client/topics.h"
+#include "broker/tools/client/transactions.h"
 #include "coordinator/base/printable.h"
 
 namespace synod::console::topics {
@@ -29,11 +30,14 @@ absl::Status ChangeStatus(const kafka::Outcome& outcome) {
       return absl::AlreadyExistsError(text);
     case Error::kTopicAuthorizationFailed:
     case Error::kGroupAuthorizationFailed:
+    case Error::kTransactionalIdAuthorizationFailed:
     case Error::kClusterAuthorizationFailed:
       return absl::PermissionDeniedError(text + "; add a Kafka ACL for the console, or set admin.console.kafkaConfig");
     case Error::kUnknownMemberId:
     case Error::kRebalanceInProgress:
       return absl::AlreadyExistsError("the group has active members; stop them before you reset its offsets");
+    case Error::kNonEmptyGroup:
+      return absl::AlreadyExistsError("the group has active members or pending offsets; stop its consumers first");
     case Error::kNotController:
     case Error::kCoordinatorLoadInProgress:
     case Error::kNotEnoughReplicas:
@@ -73,10 +77,33 @@ absl::StatusOr<Result> SendOnce(Cluster& cluster, const Metadata& metadata, int3
   return claimed->test_and_set() ? absl::DeadlineExceededError(text) : absl::UnavailableError(text);
 }
 
-absl::Status SendToController(Cluster& cluster, const Metadata& metadata, Query<kafka::Outcome> change) {
-  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome,
-                         SendOnce(cluster, metadata, metadata.controller, std::move(change)));
+absl::Status SendToBroker(Cluster& cluster, const Metadata& metadata, int32_t id, Query<kafka::Outcome> change) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome, SendOnce(cluster, metadata, id, std::move(change)));
   return ChangeStatus(outcome);
+}
+
+absl::Status SendToController(Cluster& cluster, const Metadata& metadata, Query<kafka::Outcome> change) {
+  return SendToBroker(cluster, metadata, metadata.controller, std::move(change));
+}
+
+absl::StatusOr<kafka::Transaction> FindTransaction(Cluster& cluster, const Metadata& metadata, const std::string& id) {
+  const Query<kafka::Coordinator> find = [id](auto& to) {
+    return kafka::FindCoordinator(to, kafka::CoordinatorType::kTransaction, id);
+  };
+  if (!metadata.brokers.contains(metadata.controller)) return absl::UnavailableError("the cluster has no controller");
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Coordinator coordinator,
+                         cluster.links().Submit(metadata.brokers.at(metadata.controller).address, find).Take());
+  if (!metadata.brokers.contains(coordinator.id))
+    return absl::UnavailableError("the transaction's coordinator is not available; check the brokers and the ACLs");
+  const Query<kafka::Transactions> describe = [id, coordinator](auto& to) {
+    return kafka::DescribeTransactions(to, coordinator.id, {id});
+  };
+  SYNOD_ASSIGN_OR_RETURN(kafka::Transactions found,
+                         cluster.links().Submit(metadata.brokers.at(coordinator.id).address, describe).Take());
+  if (const absl::Status status = ChangeStatus({found.error_code}); !status.ok())
+    return absl::IsDeadlineExceeded(status) ? absl::UnavailableError(status.message()) : status;
+  if (found.transactions.empty()) return absl::NotFoundError("transactional ID " + Printable(id) + " does not exist");
+  return std::move(found.transactions[0]);
 }
 
 // MurmurHash2, with Kafka's seed.
@@ -136,6 +163,78 @@ absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& 
   if (committed == 0) return status;
   return absl::DeadlineExceededError(
       absl::StrCat("only ", committed, " of ", offsets.size(), " offsets were reset; ", status.message()));
+}
+
+absl::Status DeleteGroup(Cluster& cluster, Groups& groups, const std::string& group) {
+  SYNOD_ASSIGN_OR_RETURN(const auto details, groups.View(group));
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  return SendToBroker(cluster, *metadata, details->coordinator,
+                      [group](auto& to) { return kafka::DeleteGroup(to, group); });
+}
+
+absl::Status DeleteTopic(Cluster& cluster, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  return SendToController(cluster, *found.metadata,
+                          [name](auto& to) { return kafka::DeleteTopic(to, name, kChangeTimeoutMs); });
+}
+
+absl::Status AddPartitions(Cluster& cluster, const std::string& name, int32_t total) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  return SendToController(cluster, *found.metadata, [name, total](auto& to) {
+    return kafka::CreatePartitions(to, name, total, kChangeTimeoutMs);
+  });
+}
+
+absl::Status DeleteRecords(Cluster& cluster, const TopicPartition& partition, int64_t before) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(partition.topic));
+  SYNOD_RETURN_IF_ERROR(ChosenPartitions(partition.topic, *found.topic, partition.partition).status());
+  return SendToBroker(
+      cluster, *found.metadata, found.topic->partitions.at(partition.partition).leader,
+      [partition, before](auto& to) -> absl::StatusOr<kafka::Outcome> {
+        SYNOD_ASSIGN_OR_RETURN(auto outcomes, kafka::DeleteRecords(to, {{partition, before}}, kChangeTimeoutMs));
+        return outcomes[partition];
+      });
+}
+
+absl::StatusOr<size_t> ElectLeaders(Cluster& cluster, const std::string& name, std::optional<int32_t> partition,
+                                    kafka::Election election) {
+  SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  SYNOD_ASSIGN_OR_RETURN(const auto partitions, ChosenPartitions(name, *found.topic, partition));
+  const Query<kafka::PartitionOutcomes> elect = [election, partitions](auto& to) {
+    return kafka::ElectLeaders(to, election, partitions, kChangeTimeoutMs);
+  };
+  SYNOD_ASSIGN_OR_RETURN(const auto outcomes, SendOnce(cluster, *found.metadata, found.metadata->controller, elect));
+  const size_t elected = std::ranges::count(outcomes, 0, [](const auto& entry) { return entry.second.error_code; });
+  for (const auto& [failed, outcome] : outcomes) {
+    const absl::Status status = ChangeStatus(outcome);
+    if (status.ok()) continue;
+    return absl::Status(status.code(),
+                        absl::StrCat(elected, " of ", outcomes.size(), " leaders were elected; for partition ",
+                                     failed.partition, " ", status.message()));
+  }
+  return elected;
+}
+
+absl::Status AbortTransaction(Cluster& cluster, const std::string& id, int64_t start_ms) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata(std::chrono::milliseconds(0)));
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Transaction transaction, FindTransaction(cluster, *metadata, id));
+  if (!transaction.open() || transaction.start_ms != start_ms)
+    return absl::AlreadyExistsError("that transaction is no longer open, so nothing was aborted");
+  SYNOD_RETURN_IF_ERROR(
+      SendToBroker(cluster, *metadata, kafka::BrokerForAbort(*metadata, transaction),
+                   [metadata, transaction](auto& to) { return kafka::AbortTransaction(to, *metadata, transaction); }));
+  const absl::StatusOr<kafka::Transaction> after = FindTransaction(cluster, *metadata, id);
+  if (!after.ok()) return absl::DeadlineExceededError(after.status().message());
+  return after->aborted()
+             ? absl::OkStatus()
+             : absl::DeadlineExceededError("a producer is using the ID, whose state is now " + after->state);
+}
+
+absl::Status AlterBrokerSettings(Cluster& cluster, std::optional<int32_t> id, const SettingChanges& settings) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  return SendToBroker(cluster, *metadata, id.value_or(metadata->controller), [id, settings](auto& to) {
+    return kafka::AlterSettings(to, kafka::ConfigResource::kBroker, id ? absl::StrCat(*id) : "", settings);
+  });
 }
 
 absl::StatusOr<RecordPosition> Produce(Cluster& cluster, const std::string& topic, std::optional<int32_t> partition,

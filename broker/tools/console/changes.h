@@ -1,4 +1,4 @@
-// The requests by which the console changes topics and groups. Each is sent at most once.
+// The requests by which the console changes topics, groups, transactions and brokers. Each is sent at most once.
 //
 // Errors, besides those of Cluster::FindTopic: InvalidArgument, PermissionDenied or AlreadyExists (the topic, or a
 // member of the group) if it was refused; Unavailable if it was not sent; DeadlineExceeded if the outcome is unknown.
@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/tools/client/partitions.h"
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/groups.h"
 
@@ -23,6 +24,17 @@ absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t part
 absl::Status AlterTopicSettings(Cluster& cluster, const std::string& name, const SettingChanges& settings);
 // The group must exist, and have no members.
 absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& group, const Offsets& offsets);
+absl::Status DeleteGroup(Cluster& cluster, Groups& groups, const std::string& group);
+absl::Status DeleteTopic(Cluster& cluster, const std::string& name);
+absl::Status AddPartitions(Cluster& cluster, const std::string& name, int32_t total);
+absl::Status DeleteRecords(Cluster& cluster, const TopicPartition& partition, int64_t before);
+// In one partition or all. Returns how many have a new leader.
+absl::StatusOr<size_t> ElectLeaders(Cluster& cluster, const std::string& name, std::optional<int32_t> partition,
+                                    kafka::Election election);
+// AlreadyExists unless the open transaction of `id` is the one that began at `start_ms`.
+absl::Status AbortTransaction(Cluster& cluster, const std::string& id, int64_t start_ms);
+// Of one broker, or the defaults of all.
+absl::Status AlterBrokerSettings(Cluster& cluster, std::optional<int32_t> id, const SettingChanges& settings);
 
 struct NewRecord {
   std::optional<std::string> key, value;

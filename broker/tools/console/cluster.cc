@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/offsets_topic.h"
 #include "broker/tools/client/log_dirs.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
@@ -90,6 +91,8 @@ absl::StatusOr<FoundTopic> Cluster::FindTopic(const std::string& name) {
     if (const auto found = metadata->topics.find(name); found != metadata->topics.end())
       return FoundTopic{metadata, &found->second};
   }
+  if (name == broker::cluster::kOffsetsTopic)
+    return absl::NotFoundError("the console does not show __consumer_offsets; see the groups, or use `synod consume`");
   return absl::NotFoundError(
       absl::StrCat("topic \"", Printable(name), "\" does not exist, or a Kafka ACL hides it from the console"));
 }
@@ -134,8 +137,10 @@ std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name,
     details.end = OffsetsAt(*found.metadata, partitions, kLatest).offsets;
     const Time last_turn = Now() + kBrokerWait;
     for (const auto& [id, broker] : found.metadata->brokers) {
-      const Query<kafka::TopicSettings> query = [name](auto& to) { return kafka::DescribeTopicSettings(to, name); };
-      absl::StatusOr<kafka::TopicSettings> settings = links_.Submit(broker.address, query).Take();
+      const Query<kafka::DescribedSettings> query = [name](auto& to) {
+        return kafka::DescribeSettings(to, kafka::ConfigResource::kTopic, name);
+      };
+      absl::StatusOr<kafka::DescribedSettings> settings = links_.Submit(broker.address, query).Take();
       if (settings.ok()) details.settings.swap(settings->settings);
       if (settings.ok() || Now() >= last_turn) break;
     }

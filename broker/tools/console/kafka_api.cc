@@ -11,6 +11,7 @@
 #include "broker/tools/console/change_request.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/records.h"
+#include "broker/tools/console/settings_views.h"
 #include "broker/tools/console/tail.h"
 #include "broker/tools/console/views.h"
 #include "coordinator/base/printable.h"
@@ -37,6 +38,15 @@ absl::StatusOr<std::shared_ptr<const kafka::KafkaSecurity>> ReadKafkaConfig(cons
   return security;
 }
 
+// Null without a registry.
+absl::StatusOr<std::shared_ptr<schemas::RecordDecoder>> MakeRecordDecoder(const std::string& source) {
+  if (source.empty()) return nullptr;
+  auto config = schemas::ReadRegistryConfig(source);
+  if (!config.ok())
+    return absl::InvalidArgumentError(absl::StrCat("admin.console.schemaRegistry: ", config.status().message()));
+  return std::make_shared<schemas::RecordDecoder>(*std::move(config));
+}
+
 // All that the console holds while it is in use.
 struct KafkaClient {
   KafkaClient(topics::Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security)
@@ -45,6 +55,7 @@ struct KafkaClient {
   topics::Cluster cluster;
   topics::Groups groups;
   topics::Traffic traffic;
+  std::shared_ptr<schemas::RecordDecoder> decoder;
 };
 
 // Limits how many expensive requests run at once.
@@ -99,7 +110,7 @@ class BrokersApi final : public KafkaApi {
 
   http::Response Records(const Call& call) {
     Parameters parameters(call.request);
-    const topics::RecordSource source = ReadRecordSource(parameters);
+    topics::RecordSource source = ReadRecordSource(parameters);
     const std::optional<std::string> after = parameters.Text("after"), before = parameters.Text("before");
     const topics::PageRequest page{
         parameters.Integer("offset", 0, INT64_MAX),
@@ -119,7 +130,10 @@ class BrokersApi final : public KafkaApi {
     const std::shared_ptr<Slots> slot = page.filter.empty() ? nullptr : searches_.Take();
     if (!page.filter.empty() && slot == nullptr)
       return Failure(503, "Overloaded", "this server is busy with another search; try again, or use another server");
-    return Respond(call, [&](KafkaClient& client) { return RecordsView(client.cluster, source, page); });
+    return Respond(call, [&](KafkaClient& client) {
+      source.decoder = client.decoder;
+      return RecordsView(client.cluster, source, page);
+    });
   }
 
   http::Response Download(const Call& call) {
@@ -130,6 +144,7 @@ class BrokersApi final : public KafkaApi {
     const auto header = static_cast<size_t>(parameters.Integer("header", 0, INT32_MAX).value_or(0));
     const size_t fields[] = {kafka::kValueField, kafka::kKeyField, kafka::HeaderValueField(header)};
     const size_t field = fields[parameters.Choice("part", {"value", "key", "header"})];
+    const bool decoded = parameters.Flag("decoded");
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     if (!partition || !offset) return Failure(400, "BadArguments", "the parameters partition and offset are required");
     const std::shared_ptr<Slots> slot = downloads_.Take();
@@ -140,6 +155,12 @@ class BrokersApi final : public KafkaApi {
                               : client.status();
     if (!stored.ok()) return topics::ErrorResponse(stored.status());
     http::Response response{200, "", "application/octet-stream", {{"Content-Disposition", "attachment"}}};
+    if (decoded) {
+      absl::StatusOr<std::string> json = stored->ToJson((*client)->decoder.get());
+      if (!json.ok()) return topics::ErrorResponse(json.status());
+      response.body = *std::move(json);
+      return response;
+    }
     response.stream = [slot, stored = std::make_shared<const topics::StoredField>(*std::move(stored))](
                           http::BodyWriter& writer) { stored->Write(writer); };
     return response;
@@ -158,6 +179,13 @@ class BrokersApi final : public KafkaApi {
     const std::string name = parameters.Text("name").value_or("");
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     return Respond(call, [&](KafkaClient& client) { return TrafficView(client.cluster, client.traffic, name); });
+  }
+
+  http::Response BrokerSettings(const Call& call) {
+    Parameters parameters(call.request);
+    const std::optional<int32_t> id = topics::ReadBrokerId(parameters);
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    return Respond(call, [&](KafkaClient& client) { return BrokerSettingsView(client.cluster, id); });
   }
 
   // The brokers see only the console's identity, so this server's audit log names the visitor (A17).
@@ -183,7 +211,7 @@ class BrokersApi final : public KafkaApi {
       if (!body.ok())
         record.detail = absl::StrCat(absl::IsDeadlineExceeded(body.status()) ? "the outcome is unknown: " : "",
                                      body.status().message());
-      if (body.ok() && !body->empty()) record.detail = body->dump();
+      if (body.ok() && !body->empty()) absl::StrAppend(&record.detail, record.detail.empty() ? "" : " ", body->dump());
       sink->Write(std::move(record));
       return body;
     });
@@ -191,9 +219,10 @@ class BrokersApi final : public KafkaApi {
 
   http::Response Tail(const Call& call) {
     Parameters parameters(call.request);
-    const topics::RecordSource source = ReadRecordSource(parameters);
+    topics::RecordSource source = ReadRecordSource(parameters);
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     const auto client = Acquire(call.loop);
+    if (client.ok()) source.decoder = (*client)->decoder;
     auto tail = client.ok() ? topics::Tail::Open((*client)->cluster, source) : client.status();
     if (!tail.ok()) return topics::ErrorResponse(tail.status());
     http::Response response;
@@ -228,8 +257,10 @@ class BrokersApi final : public KafkaApi {
     used_ = topics::Now();
     if (client_ == nullptr) {
       SYNOD_ASSIGN_OR_RETURN(auto security, ReadKafkaConfig(options_.config_file));
+      SYNOD_ASSIGN_OR_RETURN(auto decoder, MakeRecordDecoder(options_.schema_registry));
       if (sampler_.joinable()) sampler_.join();
       client_ = std::make_shared<KafkaClient>(topics::Registry(service_, loop, options_.chroot), std::move(security));
+      client_->decoder = std::move(decoder);
       sampler_ = std::thread([this, client = client_] { SampleUntilIdle(*client); });
     }
     return client_;
@@ -265,6 +296,7 @@ absl::Status CheckKafkaApiOptions(const KafkaApiOptions& options) {
     return absl::InvalidArgumentError(absl::StrCat(
         "admin.console.kafkaChroot must be a znode path such as /kafka, got \"", Printable(options.chroot), "\""));
   }
+  SYNOD_RETURN_IF_ERROR(MakeRecordDecoder(options.schema_registry).status());
   return ReadKafkaConfig(options.config_file).status();
 }
 
@@ -282,6 +314,15 @@ std::vector<Endpoint> BrokersApi::Endpoints() {
       change("POST", "/topic/settings", topics::ReadAlterSettings),
       change("POST", "/topic/records", topics::ReadProduce),
       change("POST", "/group/offsets", topics::ReadCommitOffsets),
+      change("DELETE", "/group", topics::ReadDeleteGroup),
+      change("DELETE", "/topic", topics::ReadDeleteTopic),
+      change("POST", "/topic/partitions", topics::ReadAddPartitions),
+      change("DELETE", "/topic/records", topics::ReadDeleteRecords),
+      change("POST", "/topic/election", topics::ReadElection),
+      change("DELETE", "/transaction", topics::ReadAbort),
+      change("POST", "/broker/settings", topics::ReadBrokerSettings),
+      get("/broker/settings", [this](const Call& call) { return BrokerSettings(call); }),
+      get("/acls", Handler(false, [](KafkaClient& client, Name) { return AclsView(client.cluster); })),
       get("/brokers", Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),
       get("/topics", Handler(false, [](KafkaClient& client, Name) { return TopicsView(client.cluster); })),
       get("/topic", Handler(true, [](KafkaClient& client, Name name) { return TopicView(client.cluster, name); })),

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/console/record_search.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -18,7 +19,8 @@ namespace {
 constexpr size_t kMaxPageBytes = 2 << 20;
 constexpr size_t kPartitionsPerFetch = 500;
 constexpr std::chrono::milliseconds kReadTime{4000};
-constexpr std::chrono::milliseconds kDecodeTime{500};  // for one fetch; a batch that was begun is finished
+constexpr std::chrono::milliseconds kDecodeTime{500};    // for one fetch; only a search stops within a batch
+constexpr std::chrono::milliseconds kDecoderWait{6000};  // for the registry, and the last record
 constexpr int64_t kRecordsPerYield = 256;
 
 // Time, partition and offset. The time is adjusted so that it never decreases within a partition.
@@ -115,11 +117,11 @@ struct Cursor {
 struct Round {
   std::map<int32_t, Cursor> cursors;
   Selection selection;
-  int64_t bytes = 0;
+  int64_t bytes = 0, undecoded = 0;
 };
 
-void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, Time deadline, Cursor* cursor,
-            Selection* selection) {
+void Decode(const FetchedPartition& fetched, const RecordQuery& query, Time deadline, Cursor* cursor, Round* round) {
+  Selection* const selection = &round->selection;
   if (absl::IsOutOfRange(fetched.status)) {
     // Retention or a truncation has removed records since the range was looked up.
     const bool before_start = fetched.start_offset > cursor->next;
@@ -128,13 +130,16 @@ void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, 
     return;
   }
   cursor->status = fetched.status;
-  kafka::RecordMatcher matcher(filter);
-  const FieldSink sink = filter.empty() ? nullptr : FieldSink(std::bind_front(&kafka::RecordMatcher::Add, &matcher));
+  RecordSearch search(query.filter, query.decoder.get());
+  const FieldSink sink = query.filter.empty() ? nullptr : FieldSink(std::bind_front(&RecordSearch::Add, &search));
+  std::optional<int64_t> stopped_at;
   const auto visit = [&](Record record) {
     // Otherwise a write that wakes on this core waits for the end of the time slice.
     if (sink != nullptr && record.offset % kRecordsPerYield == 0) std::this_thread::yield();
-    const bool matches = matcher.Finish();
     if (record.offset >= cursor->window.end) return false;
+    const bool matches = sink == nullptr || search.Matches(record);
+    // A registry or a single record can take seconds.
+    if (sink != nullptr && query.decoder != nullptr && Now() >= deadline) stopped_at = record.offset + 1;
     record.partition = fetched.partition;
     cursor->time = std::max(cursor->time, record.time_ms);
     const int64_t time = cursor->ceiling ? std::min(cursor->time, std::get<0>(*cursor->ceiling)) : cursor->time;
@@ -146,7 +151,7 @@ void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, 
     }
     cursor->matches += matches ? 1 : 0;
     if (matches) selection->Offer(rank, std::move(record));
-    return true;
+    return !stopped_at.has_value();
   };
   std::string_view bytes = fetched.batches;
   kafka::AbortedBatches aborted = fetched.aborted;
@@ -155,8 +160,9 @@ void Decode(const FetchedPartition& fetched, const kafka::RecordFilter& filter, 
     if (!batch) break;
     const bool skipped = batch->header().Fault().empty() && aborted.Skips(batch->header());
     if (!skipped) cursor->status = batch->Read(cursor->next, visit, sink);
-    cursor->next = std::max(cursor->next, batch->end_offset());
+    cursor->next = std::max(cursor->next, stopped_at.value_or(batch->end_offset()));
   }
+  round->undecoded += search.undecoded();
 }
 
 absl::StatusOr<Round> RunRound(KafkaConnection& leader, const RecordQuery& query, Round round) {
@@ -167,7 +173,7 @@ absl::StatusOr<Round> RunRound(KafkaConnection& leader, const RecordQuery& query
     if (!deadline) deadline = Now() + kDecodeTime;
     round.bytes += std::ssize(fetched.batches);
     const auto cursor = round.cursors.find(fetched.partition);
-    if (cursor != round.cursors.end()) Decode(fetched, query.filter, *deadline, &cursor->second, &round.selection);
+    if (cursor != round.cursors.end()) Decode(fetched, query, *deadline, &cursor->second, &round);
   }));
   return round;
 }
@@ -209,24 +215,33 @@ RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQ
   const Time deadline = Now() + kReadTime;
   while (!cursors.empty() && Now() < deadline && (!search || page.scanned_bytes < query.scan_bytes)) {
     std::map<std::string, Round> rounds = NextRounds(metadata, query.topic, cursors);
+    std::list<std::pair<std::string, absl::StatusOr<Round>>> results;
     std::list<Pending<Round>> asked;
     for (auto& entry : rounds) {
+      if (search && Now() >= deadline) break;
       entry.second.selection = selection.Fork();
       const Time start = Now();
-      asked.push_back(cluster.fetch_links().Submit<Round>(
+      Pending<Round> pending = cluster.fetch_links().Submit<Round>(
           entry.first, [shared_query, round = entry.second](KafkaConnection& leader) {
             return RunRound(leader, *shared_query, round);
-          }));
+          });
+      if (!search) {
+        asked.push_back(std::move(pending));
+        continue;
+      }
+      results.emplace_back(entry.first, pending.Take(query.decoder ? kDecoderWait : std::chrono::milliseconds(0)));
       // A search may last for minutes. It takes at most a third of a core, and leaves the rest to the ensemble.
-      if (search && asked.back().Await(kDecodeTime)) std::this_thread::sleep_for(2 * (Now() - start));
+      if (results.back().second.ok())
+        std::this_thread::sleep_for(2 * std::min<Time::duration>(Now() - start, kBrokerWait));
     }
-    for (Pending<Round>& pending : asked) {
-      absl::StatusOr<Round> done = pending.Take();
+    for (Pending<Round>& pending : asked) results.emplace_back(pending.address(), pending.Take());
+    for (auto& [address, done] : results) {
       if (done.ok()) {
         selection.Merge(std::move(done->selection));
         page.scanned_bytes += done->bytes;
+        page.undecoded += done->undecoded;
       }
-      for (const auto& [id, before] : rounds[pending.address()].cursors) {
+      for (const auto& [id, before] : rounds[address].cursors) {
         Cursor& cursor = cursors[id] = done.ok() ? done->cursors[id] : before;
         const absl::Status status = done.ok() ? cursor.status : done.status();
         if (!status.ok()) page.failures[id] = status;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "broker/tools/client/record_filter.h"
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/record_batch.h"
+#include "broker/tools/schemas/record_decoder.h"
 
 namespace synod::console::topics {
 
@@ -17,6 +19,7 @@ struct RecordSource {
   std::string topic;
   std::optional<int32_t> partition;  // nullopt: all
   Isolation isolation = Isolation::kReadCommitted;
+  std::shared_ptr<schemas::RecordDecoder> decoder = nullptr;  // null without a registry
 };
 
 struct OffsetRange {
@@ -33,12 +36,14 @@ struct RecordQuery {
   // Not with `last`. A search asks one broker at a time, pauses between fetches, and starts none after `scan_bytes`.
   kafka::RecordFilter filter = {};
   int64_t scan_bytes = 0;
+  std::shared_ptr<schemas::RecordDecoder> decoder = nullptr;
 };
 
 struct RecordPage {
   std::vector<Record> records;  // in order of offset, and across partitions of time
   bool cut_short = false;       // by a limit on bytes or time
   int64_t scanned_bytes = 0;
+  int64_t undecoded = 0;  // as in RecordSearch
   // By partition, how far the range was read without a gap: from its start, or for the last records from its end.
   std::map<int32_t, int64_t> reached;
   std::map<int32_t, size_t> matches;  // by partition, those that were left out too

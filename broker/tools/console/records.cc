@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "broker/tools/console/views.h"
+#include "broker/tools/console/record_json.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
@@ -32,6 +32,7 @@ std::string PageCursorText(const PageCursor& cursor) {
 struct PageSpan {
   OffsetRange log;
   int64_t origin = 0, frontier = 0;
+  int64_t hidden = 0;  // offsets after log.end, where an open transaction begins
 };
 
 // Leaves out the partitions whose leaders do not answer.
@@ -39,6 +40,9 @@ std::map<int32_t, PageSpan> PageOrigins(Cluster& cluster, const Metadata& metada
                                         const std::vector<TopicPartition>& partitions, const PageRequest& request,
                                         const PageCursor& cursor, bool backward) {
   const Offsets starts = cluster.OffsetsAt(metadata, partitions, kEarliest).offsets;
+  // Before the ends, so that records which arrive in between do not count as hidden.
+  Offsets written;
+  if (source.isolation == Isolation::kReadCommitted) written = cluster.OffsetsAt(metadata, partitions, kLatest).offsets;
   const Offsets ends = cluster.OffsetsAt(metadata, partitions, kLatest, source.isolation).offsets;
   const Offsets timed = request.time_ms ? cluster.OffsetsAt(metadata, partitions, *request.time_ms).offsets : Offsets();
   std::map<int32_t, PageSpan> spans;
@@ -50,7 +54,7 @@ std::map<int32_t, PageSpan> PageOrigins(Cluster& cluster, const Metadata& metada
     int64_t origin = cursor[i].value_or(backward ? log.end : log.first);
     if (request.time_ms) origin = timed.at(partition) < 0 ? log.end : timed.at(partition);
     origin = std::clamp(origin, log.first, log.end);
-    spans[partition.partition] = {log, origin, origin};
+    spans[partition.partition] = {log, origin, origin, std::max<int64_t>(written[partition] - log.end, 0)};
   }
   return spans;
 }
@@ -97,8 +101,9 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, c
   if (spans.empty())
     return absl::UnavailableError(absl::StrCat("no leader responds for topic ", source.topic, "; check the brokers"));
 
-  RecordQuery query{source.topic,      {}, request.limit + 1, backward, source.isolation, request.filter,
-                    request.scan_bytes};
+  RecordQuery query{
+      source.topic,  {}, request.limit + 1, backward, source.isolation, request.filter, request.scan_bytes,
+      source.decoder};
   for (const auto& [id, span] : spans)
     query.ranges[id] = backward ? OffsetRange{span.log.first, span.origin} : OffsetRange{span.origin, span.log.end};
   RecordPage page = ReadRecords(cluster, *found.metadata, query);
@@ -106,12 +111,13 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, c
   FindFrontiers(&page, request.limit, backward, &spans);
 
   PageCursor newer = older;
-  int64_t offsets_before = 0, offsets_after = 0;
+  int64_t offsets_before = 0, offsets_after = 0, offsets_hidden = 0;
   bool advanced = false;
   for (size_t i = 0; i < partitions.size(); ++i) {
     const auto span = spans.find(partitions[i].partition);
     if (span == spans.end()) continue;
-    const auto& [log, origin, frontier] = span->second;
+    const auto& [log, origin, frontier, hidden] = span->second;
+    offsets_hidden += hidden;
     older[i] = std::min(origin, frontier);
     newer[i] = std::max(origin, frontier);
     offsets_before += std::max<int64_t>(*older[i] - log.first, 0);
@@ -124,13 +130,15 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, c
   }
   // A search is expected to take several requests.
   const bool complete = (search || !page.cut_short) && page.failures.empty() && spans.size() == partitions.size();
-  return Json{{"records", RecordList(page.records)},
+  return Json{{"records", RecordList(page.records, source.decoder.get())},
               {"complete", complete},
               {"older", offsets_before > 0 ? Json(PageCursorText(older)) : Json()},
               {"newer", offsets_after > 0 ? Json(PageCursorText(newer)) : Json()},
               {"offsets_before", offsets_before},
               {"offsets_after", offsets_after},
-              {"scanned_bytes", page.scanned_bytes}};
+              {"offsets_hidden", offsets_hidden},
+              {"scanned_bytes", page.scanned_bytes},
+              {"undecoded", page.undecoded}};
 }
 
 absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicPartition& partition, int64_t offset,
@@ -166,18 +174,31 @@ absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicParti
   return stored;
 }
 
-bool StoredField::Visit(const FieldSink& sink) const {
+absl::StatusOr<std::string> StoredField::ToJson(schemas::RecordDecoder* decoder) const {
+  if (decoder == nullptr) return absl::FailedPreconditionError("this server has no admin.console.schemaRegistry");
+  std::string bytes;
+  const std::optional<Record> record = Visit([&bytes](size_t, int64_t, std::string_view piece) {
+    if (bytes.size() <= schemas::kMaxPayloadBytes + 64) bytes.append(piece);
+  });
+  const auto framed = record && field_ <= kafka::kValueField ? FramingOf(*record, field_, bytes) : std::nullopt;
+  if (!framed) return absl::InvalidArgumentError("this part of the record names no schema");
+  absl::StatusOr<std::string> json = decoder->ToJson(*framed);
+  if (json.ok() || absl::IsUnavailable(json.status())) return json;
+  return absl::InvalidArgumentError(json.status().message());
+}
+
+std::optional<Record> StoredField::Visit(const FieldSink& sink) const {
   std::string_view bytes = batch_;
   const std::optional<RecordBatch> batch = RecordBatch::Take(&bytes);
-  bool found = false;
-  const auto stop = [&](const Record& record) {
-    found = record.offset == offset_;
+  std::optional<Record> found;
+  const auto stop = [&](Record record) {
+    if (record.offset == offset_) found = std::move(record);
     return false;
   };
   const FieldSink select = [&](size_t field, int64_t size, std::string_view piece) {
     if (field == field_) sink(field, size, piece);
   };
-  return batch && batch->Read(offset_, stop, select).ok() && found;
+  return batch && batch->Read(offset_, stop, select).ok() ? found : std::nullopt;
 }
 
 void StoredField::Write(http::BodyWriter& writer) const {

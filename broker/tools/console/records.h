@@ -35,10 +35,12 @@ class StoredField {
   static absl::StatusOr<StoredField> Open(Cluster& cluster, const TopicPartition& partition, int64_t offset,
                                           size_t field);
   void Write(http::BodyWriter& writer) const;
+  // Of a key or value with a schema. `decoder` may be null.
+  absl::StatusOr<std::string> ToJson(schemas::RecordDecoder* decoder) const;
 
  private:
-  // False if the batch does not have the record.
-  bool Visit(const FieldSink& sink) const;
+  // nullopt if the batch does not have the record.
+  std::optional<Record> Visit(const FieldSink& sink) const;
 
   std::string batch_;
   int64_t offset_ = 0;

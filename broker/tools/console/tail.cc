@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/console/record_json.h"
 #include "broker/tools/console/views.h"
 #include "coordinator/base/status_macros.h"
 
@@ -69,8 +70,8 @@ absl::StatusOr<Tail::Arrivals> Tail::Poll(Cluster& cluster) {
 
 void Tail::Run(Cluster& cluster, http::BodyWriter& writer, const std::function<void()>& on_poll) {
   Time written = Now() - kTailProgressInterval;
-  const auto line = [](const Arrivals& news) {
-    return Json{{"records", RecordList(news.records)}, {"skipped", news.skipped}};
+  const auto line = [this](const Arrivals& news) {
+    return Json{{"records", RecordList(news.records, source_.decoder.get())}, {"skipped", news.skipped}};
   };
   const auto write = [&](const Json& json) {
     written = Now();

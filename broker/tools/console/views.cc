@@ -9,7 +9,6 @@
 #include "broker/tools/client/cluster_health.h"
 #include "broker/tools/client/transactions.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/base/utf8.h"
 
 namespace synod::console::topics {
 namespace {
@@ -91,22 +90,6 @@ Json BrokersJson(Json health, Json brokers, const Metadata& metadata, const Part
           {"under_replicated", counts.under_replicated},
           {"offline", counts.offline},
           {"unhealthy_partitions", UnhealthyPartitionsJson(metadata)}};
-}
-
-Json ExcerptJson(const std::optional<Excerpt>& excerpt) {
-  if (!excerpt) return nullptr;
-  std::string_view bytes = excerpt->bytes;
-  const bool truncated = excerpt->size > std::ssize(bytes);
-  // The cut may have split a character.
-  for (size_t cut = 0; truncated && cut <= 3; ++cut) {
-    if (!IsUtf8(bytes.substr(0, bytes.size() - cut))) continue;
-    bytes.remove_suffix(cut);
-    break;
-  }
-  Json json = BytesJson(bytes);
-  json["size"] = excerpt->size;
-  json["truncated"] = truncated;
-  return json;
 }
 
 std::pair<int, const char*> HttpErrorOf(const absl::Status& status) {
@@ -328,22 +311,6 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
               {"members", std::move(members)},
               {"offsets", std::move(offsets)},
               {"history", std::move(history)}};
-}
-
-Json RecordList(const std::vector<Record>& records) {
-  Json list = Json::array();
-  for (const Record& record : records) {
-    Json headers = Json::array();
-    for (const RecordHeader& header : record.headers)
-      headers.push_back({{"name", header.name}, {"value", ExcerptJson(header.value)}});
-    list.push_back({{"partition", record.partition},
-                    {"offset", record.offset},
-                    {"time_ms", NullIfNegative(record.time_ms)},
-                    {"key", ExcerptJson(record.key)},
-                    {"value", ExcerptJson(record.value)},
-                    {"headers", std::move(headers)}});
-  }
-  return list;
 }
 
 const char* ErrorCode(const absl::Status& status) { return HttpErrorOf(status).second; }

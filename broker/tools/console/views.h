@@ -2,12 +2,10 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/groups.h"
-#include "broker/tools/console/record_batch.h"
 #include "broker/tools/console/traffic.h"
 #include "coordinator/server/console/json.h"
 
@@ -21,7 +19,6 @@ absl::StatusOr<Json> TrafficView(Cluster& cluster, Traffic& traffic, const std::
 absl::StatusOr<Json> TransactionsView(Cluster& cluster);
 absl::StatusOr<Json> GroupsView(const Shared<GroupSummaries>& summaries);
 absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name);
-Json RecordList(const std::vector<Record>& records);
 
 // The code and the HTTP status of an error.
 const char* ErrorCode(const absl::Status& status);

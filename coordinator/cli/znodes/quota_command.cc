@@ -161,13 +161,17 @@ void AddQuota(CLI::App& app, Environment& env, Run& run) {
   CLI::App* set = add("set", "Set the given limits and keep the others", &Set);
   const auto limit = [&](const char* name, const std::string& help, int64_t* value, bool* given) {
     set->add_option(name, *value, help + "; -1 removes it")
+        ->transform([in_bytes = help.find("bytes") != std::string::npos](const std::string& text) {
+          const std::optional<int64_t> bytes = in_bytes ? ParseByteRate(text) : std::nullopt;
+          return bytes.has_value() ? std::to_string(*bytes) : text;
+        })
         ->check(CLI::Range(int64_t{-1}, INT64_MAX))
         ->each([given](const std::string&) { *given = true; });
   };
   limit("--count", "Soft limit on the number of znodes", &o->limits.count, &o->count);
-  limit("--bytes", "Soft limit on bytes", &o->limits.bytes, &o->bytes);
+  limit("--bytes", "Soft limit on bytes, with an optional K, M or G", &o->limits.bytes, &o->bytes);
   limit("--hard-count", "Hard limit on the number of znodes", &o->limits.count_hard, &o->hard_count);
-  limit("--hard-bytes", "Hard limit on bytes", &o->limits.byte_hard, &o->hard_bytes);
+  limit("--hard-bytes", "Hard limit on bytes, with an optional K, M or G", &o->limits.byte_hard, &o->hard_bytes);
 }
 
 }  // namespace synod::cli

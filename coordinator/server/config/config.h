@@ -62,6 +62,7 @@ struct ConsoleConfig {
   std::string kafka_config;
   std::string kafka_chroot;
   bool kafka_changes = false;
+  std::string schema_registry;
 
   bool shows_data() const { return access == "read" || access == "write"; }
 };

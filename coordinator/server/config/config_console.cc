@@ -65,6 +65,7 @@ void AddConsoleKeys(RawConfig* raw, runtime::Setters* setters) {
       {"admin.console.kafkaConfig", runtime::Text(&console.kafka_config)},
       {"admin.console.kafkaChroot", runtime::Text(&console.kafka_chroot)},
       {"admin.console.kafkaChanges", runtime::Boolean(&console.kafka_changes)},
+      {"admin.console.schemaRegistry", runtime::Text(&console.schema_registry)},
   });
 }
 

@@ -15,9 +15,10 @@ class Service;
 namespace synod::console {
 
 struct KafkaApiOptions {
-  std::string config_file;  // admin.console.kafkaConfig; empty: an anonymous client of the registered brokers
-  std::string chroot;       // admin.console.kafkaChroot
-  bool changes = false;     // admin.console.kafkaChanges
+  std::string config_file;           // admin.console.kafkaConfig; empty: an anonymous client of the registered brokers
+  std::string chroot;                // admin.console.kafkaChroot
+  bool changes = false;              // admin.console.kafkaChanges
+  std::string schema_registry = {};  // admin.console.schemaRegistry
 };
 
 // Thread-safe; it must outlive the calls of its endpoints.
@@ -31,7 +32,7 @@ class KafkaApi {
 };
 
 struct KafkaApiFactory {
-  // Reads the file, and opens no connection. The message names the key.
+  // Reads the files, and opens no connection. The message names the key.
   absl::Status (*check)(const KafkaApiOptions& options);
   std::unique_ptr<KafkaApi> (*create)(service::Service* service, KafkaApiOptions options);
 };

@@ -263,6 +263,35 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
         default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Delete a topic and its records
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/partitions:
+    post:
+      summary: Add partitions
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: total, in: query, required: true, description: The new number of partitions, schema: {type: integer, minimum: 1}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /topic/election:
+    post:
+      summary: Elect leaders. An unclean election is for partitions without a leader, and can lose records
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {$ref: "#/components/parameters/partition"}
+        - {name: type, in: query, schema: {type: string, enum: [preferred, unclean], default: preferred}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Elected"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /topic/settings:
     post:
       summary: Change some of a topic's settings
@@ -302,6 +331,7 @@ paths:
         - {name: offset, in: query, required: true, schema: {type: integer, minimum: 0}}
         - {name: part, in: query, schema: {type: string, enum: [value, key, header], default: value}}
         - {name: header, in: query, description: The header's position, schema: {type: integer, minimum: 0, default: 0}}
+        - {name: decoded, in: query, description: The JSON of a key or value with a schema instead of its bytes, schema: {type: boolean, default: false}}
       responses:
         "200": {description: OK, content: {application/octet-stream: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -337,6 +367,16 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Records"}}}}
         default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Delete a partition's oldest records
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+        - {name: partition, in: query, required: true, schema: {type: integer, minimum: 0}}
+        - {name: before, in: query, required: true, description: The first offset to keep, schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /topic/tail:
     get:
       summary: New records as they arrive, as one JSON object per line. The first line is a progress mark
@@ -363,6 +403,14 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
         default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Delete a group that has no members, with its offsets
+      x-access: write
+      parameters:
+        - {$ref: "#/components/parameters/name"}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /group/offsets:
     post:
       summary: Commit offsets for a group that has no members
@@ -388,6 +436,41 @@ paths:
       x-access: read
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Transactions"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /transaction:
+    delete:
+      summary: Abort an open transaction, and fence its producer
+      x-access: write
+      parameters:
+        - {name: id, in: query, required: true, schema: {type: string}}
+        - {name: start_time_ms, in: query, required: true, description: "As listed, so that no later transaction is aborted", schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /broker/settings:
+    get:
+      summary: A running broker's settings
+      x-access: read
+      parameters:
+        - {name: id, in: query, description: A broker; by default the settings of all brokers, schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/BrokerSettings"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      summary: Change some settings of running brokers
+      x-access: write
+      parameters:
+        - {name: id, in: query, description: A broker; by default the settings of all brokers, schema: {type: integer, minimum: 0}}
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/SettingChanges"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /acls:
+    get:
+      summary: Kafka's ACLs
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/KafkaAcls"}}}}
         default: {$ref: "#/components/responses/Error"}
 
 components:
@@ -849,7 +932,7 @@ components:
         offset: {type: integer}
     Records:
       type: object
-      required: [records, complete, older, newer, offsets_before, offsets_after, scanned_bytes]
+      required: [records, complete, older, newer, offsets_before, offsets_after, offsets_hidden, scanned_bytes, undecoded]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}}
         complete: {type: boolean, description: "False if a partition could not be read, or, without a filter, a limit on time or bytes ended the read"}
@@ -857,7 +940,9 @@ components:
         newer: {type: [string, "null"], description: The cursor for `after`; null at their end}
         offsets_before: {type: integer, description: Between the start of the logs and `older`}
         offsets_after: {type: integer, description: Between `newer` and their end}
+        offsets_hidden: {type: integer, description: "With read_committed, those from the start of an open transaction on. They are not read"}
         scanned_bytes: {type: integer, description: As the brokers store them}
+        undecoded: {type: integer, description: "Records that name a schema, but were searched as bytes and not as JSON"}
     Record:
       type: object
       required: [partition, offset, time_ms, key, value, headers]
@@ -868,6 +953,16 @@ components:
         key: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
         value: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
         headers: {type: array, items: {$ref: "#/components/schemas/RecordHeader"}}
+        decoded_key: {$ref: "#/components/schemas/Decoded"}
+        decoded_value: {$ref: "#/components/schemas/Decoded"}
+    Decoded:
+      type: object
+      description: Of a key or value that names a schema. With neither `json` nor `error`, ask /topic/record for it
+      required: [schema_id]
+      properties:
+        schema_id: {type: string, description: A number or a GUID}
+        json: {$ref: "#/components/schemas/Bytes"}
+        error: {type: string}
     RecordHeader:
       type: object
       required: [name, value]
@@ -980,3 +1075,39 @@ components:
         timeout_ms: {type: integer}
         topics: {type: array, items: {type: string}, description: At most 20}
         partitions: {type: integer}
+    Elected:
+      type: object
+      required: [elected]
+      properties:
+        elected: {type: integer, description: The partitions that have a new leader}
+    BrokerSettings:
+      type: object
+      required: [settings]
+      properties:
+        settings: {type: array, items: {$ref: "#/components/schemas/BrokerSetting"}}
+    BrokerSetting:
+      type: object
+      required: [name, value, source, read_only]
+      properties:
+        name: {type: string}
+        value: {type: [string, "null"], description: Null if it is a secret}
+        source: {type: string, enum: [this broker, all brokers, file, default]}
+        read_only: {type: boolean, description: A change needs a restart}
+    KafkaAcls:
+      type: object
+      required: [enabled, acls, complete]
+      properties:
+        enabled: {type: boolean, description: False if the brokers have no authorizer}
+        acls: {type: array, items: {$ref: "#/components/schemas/KafkaAcl"}}
+        complete: {type: boolean, description: "False if there are more than 10,000"}
+    KafkaAcl:
+      type: object
+      required: [resource_type, name, prefixed, principal, permission, operation, host]
+      properties:
+        resource_type: {type: string}
+        name: {type: string}
+        prefixed: {type: boolean}
+        principal: {type: string}
+        permission: {type: string}
+        operation: {type: string}
+        host: {type: string}

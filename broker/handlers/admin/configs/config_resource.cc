@@ -5,9 +5,9 @@
 #include "broker/cluster/group_settings.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/throttle_settings.h"
+#include "broker/cluster/tuning_keys.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/process_settings.h"
-#include "broker/handlers/admin/configs/tuning_keys.h"
 #include "broker/handlers/metadata/topic_name.h"
 
 namespace synod::broker::handlers {
@@ -39,8 +39,8 @@ std::optional<std::string> ConfigResource::ProblemOf(const BrokerOptions& option
   cluster::ConfigText topic_defaults;
   for (const auto& [key, value] : config) {
     if (ProcessKey::Parse(key)) continue;  // ProcessSettings checks it
-    if (TuningKeyType(key)) {
-      if (auto problem = ProblemOfTuningValue(key, value)) return problem;
+    if (cluster::TuningKeyType(key)) {
+      if (auto problem = cluster::ProblemOfTuningValue(key, value)) return problem;
     } else if (!cluster::IsThrottleRate(key)) {
       topic_defaults.emplace(key, value);
     } else if (!cluster::ParseThrottleRate(value)) {

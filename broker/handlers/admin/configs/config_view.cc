@@ -16,9 +16,9 @@
 #include "broker/cluster/restoring.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
+#include "broker/cluster/tuning_keys.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/broker_settings.h"
-#include "broker/handlers/admin/configs/tuning_keys.h"
 #include "coordinator/base/log_control.h"
 
 namespace synod::broker::handlers {
@@ -72,7 +72,8 @@ class OwnSettings {
   void AddDynamic(const cluster::ConfigText& config, ConfigSource source) {
     for (const auto& [name, value] : config) {
       if (const std::optional<ProcessKey> key = ProcessKey::Parse(name)) Add({name, key->type, value}, source);
-      if (const std::optional<cluster::ConfigType> type = TuningKeyType(name)) Add({name, *type, value}, source);
+      if (const std::optional<cluster::ConfigType> type = cluster::TuningKeyType(name))
+        Add({name, *type, value}, source);
     }
   }
   void Add(const BrokerSetting& setting, ConfigSource source) {
@@ -86,7 +87,7 @@ class OwnSettings {
     for (const auto& [name, entry] : entries_) {
       const std::optional<ProcessKey> key = ProcessKey::Parse(name);
       DescribedConfig& config = out->emplace_back(Describe({name, entry.type}, name, entry.layers));
-      config.read_only = !key.has_value() && !TuningKeyType(name).has_value();
+      config.read_only = !key.has_value() && !cluster::TuningKeyType(name).has_value();
       config.documentation.reset();
       config.is_sensitive = entry.secret || (key && key->kind == ProcessKey::Kind::kSecret);
       if (!config.is_sensitive) continue;

@@ -15,10 +15,10 @@
 #include "broker/cluster/link_rules.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
+#include "broker/cluster/tuning_keys.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/config_view.h"
-#include "broker/handlers/admin/configs/tuning_keys.h"
 #include "broker/handlers/admin/topics/topic_change.h"
 #include "broker/handlers/dispatch/gathering.h"
 #include "coordinator/base/log.h"
@@ -314,7 +314,7 @@ void Configs::Write(const ConfigResource& resource, const ConfigText& config, in
       SLOG_WARN_LIMITED("{} {}: {}", resource.is_topic() ? "topic" : "broker", resource.name, note);
     }
     for (const auto& [key, value] : config) {
-      if (!TuningKeyType(key)) continue;
+      if (!cluster::TuningKeyType(key)) continue;
       SLOG_WARN_LIMITED("{} has no effect as a dynamic setting; brokers read it only from server.properties", key);
     }
     const auto is_seen = [this, resource, zxid = written.zxid] { return parts_.image->zxid() >= zxid; };

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/access/digest_hash.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/server/console/znodes/responses.h"
 
@@ -212,6 +213,11 @@ http::Response SetZnodeAcl(const TreeClient& client) {
   if (auto refusal = Refusal(parameters, target.path)) return *std::move(refusal);
   std::optional<access::Acl> acl = AclOfJson(BodyJson(client.request()));
   if (!acl) return Failure(400, "BadArguments", "the body must be a JSON list of {scheme, id, permissions}");
+  if (!HasMaskedDigest(*acl) && std::any_of(acl->begin(), acl->end(), access::HasMalformedHash)) {
+    return Failure(400, "BadArguments",
+                   "in digest:USER:HASH, HASH must be a SHA-1 hash in base64, not a password; sign in as that user and "
+                   "give the identity `auth:`, or use `synod acl set` with digest-password:USER:PASSWORD:PERMS");
+  }
 
   const service::Reply reply =
       HasMaskedDigest(*acl)

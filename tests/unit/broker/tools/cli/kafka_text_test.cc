@@ -8,6 +8,7 @@
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/log_position.h"
 #include "broker/tools/cli/record_text.h"
+#include "broker/tools/cli/setting_text.h"
 
 namespace synod::cli {
 namespace {

@@ -53,6 +53,27 @@ TEST(ReplicaPlan, BytesAreEvenedOutWithinTheRacksAndStaySo) {
   EXPECT_TRUE(PlanReplicas({{{"t", 0}, {1}}}, racks, goal, {{{"t", 0}, 1000}})->empty()) << "a move would not help";
 }
 
+TEST(ReplicaPlan, AReplicationFactorIsReachedOverAllRacksWithoutMovingReplicas) {
+  const BrokerRacks racks = {{1, "a"}, {2, "a"}, {3, "b"}, {4, "b"}, {5, "c"}, {6, "c"}};
+  Assignment now = {{{"other", 0}, {1}}};
+  for (int32_t p = 0; p < 12; ++p) now[{"t", p}] = {p % 6 + 1};
+  for (const size_t factor : {3, 6, 2, 1}) {
+    const PlacementGoal goal = {{}, false, {"t"}, false, factor};
+    const Assignment changes = PlanReplicas(now, racks, goal).value();
+    EXPECT_EQ(changes.size(), 12u);
+    for (const auto& [name, replicas] : changes) {
+      EXPECT_EQ(replicas.size(), factor);
+      EXPECT_EQ(RacksUsed(replicas, racks), std::min<size_t>(factor, 3));
+      EXPECT_TRUE(BrokersWithout(replicas, now[name]).empty() || BrokersWithout(now[name], replicas).empty());
+      now[name] = replicas;
+    }
+    EXPECT_TRUE(PlanReplicas(now, racks, goal)->empty());
+  }
+  const Assignment one_is_down = {{{"t", 0}, {9, 1}}};
+  EXPECT_EQ(PlanReplicas(one_is_down, racks, {{}, false, {}, false, 1})->begin()->second, std::vector{1});
+  EXPECT_FALSE(PlanReplicas(now, racks, {{}, false, {}, false, 7}).ok());
+}
+
 TEST(ReplicaPlan, RandomClustersKeepTheirReplicationAndRacksWithFewestMoves) {
   for (uint64_t seed = 0; seed < 600; ++seed) {
     SCOPED_TRACE(seed);

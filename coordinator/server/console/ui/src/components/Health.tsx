@@ -22,19 +22,28 @@ function Linked({ text }: { text: string }): JSX.Element {
   );
 }
 
+function Partitions({ label, listed, total }: { label: string; listed: Schemas["TopicPartition"][]; total: number }): JSX.Element | null {
+  const shown = listed.slice(0, LINKED_PARTITIONS);
+  if (total === 0) return null;
+  return (
+    <p class="toolbar">
+      {label}:
+      {shown.map(({ topic, partition }) => (
+        <a key={`${topic}/${String(partition)}`} href={href("topic", { name: topic, partition })}><Text value={`${topic}/${String(partition)}`} /></a>
+      ))}
+      {total > shown.length && <a href={href("topics", { sort: "State" })}>{shown.length > 0 && "and "}{format.count(total - shown.length)} more</a>}
+    </p>
+  );
+}
+
 export function Health({ health: { level, summary, advice }, brokers }: { health: Schemas["Health"]; brokers?: Schemas["Brokers"] }): JSX.Element {
-  const partitions = brokers?.unhealthy_partitions.slice(0, LINKED_PARTITIONS) ?? [];
-  const others = (brokers?.offline ?? 0) + (brokers?.under_replicated ?? 0) - partitions.length;
+  const { unhealthy_partitions: partitions = [], offline = 0, under_replicated = 0 } = brokers ?? {};
   return (
     <section class={`health ${level}`} aria-label="Health">
       <p class="summary" aria-live="polite"><Linked text={summary} /></p>
       {advice && <p><Linked text={advice} /></p>}
-      <p class="toolbar">
-        {partitions.map(({ topic, partition }) => (
-          <a key={`${topic}/${String(partition)}`} href={href("topic", { name: topic, partition })}><Text value={`${topic}/${String(partition)}`} /></a>
-        ))}
-        {others > 0 && <a href={href("topics", { sort: "State" })}>and {format.count(others)} more</a>}
-      </p>
+      <Partitions label="Without a leader" listed={partitions.slice(0, offline)} total={offline} />
+      <Partitions label="Under-replicated" listed={partitions.slice(offline)} total={under_replicated} />
     </section>
   );
 }

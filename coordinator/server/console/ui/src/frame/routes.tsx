@@ -1,5 +1,6 @@
 import type { FunctionComponent } from "preact";
 
+import { AclsPage } from "../kafka/AclsPage";
 import { BrokersPage } from "../kafka/BrokersPage";
 import { GroupPage, GroupsPage } from "../kafka/GroupPages";
 import { TopicPage, TopicsPage } from "../kafka/TopicPages";
@@ -23,6 +24,7 @@ export const PAGES: Page[] = [
   { name: "sessions", section: "Sessions", view: SessionsPage },
   { name: "session", section: "Sessions", view: SessionPage },
   { name: "brokers", section: "Brokers", view: BrokersPage },
+  { name: "acls", section: "Brokers", view: AclsPage },
   { name: "topics", section: "Topics", view: TopicsPage },
   { name: "topic", section: "Topics", view: TopicPage },
   { name: "groups", section: "Groups", view: GroupsPage },

@@ -10,6 +10,8 @@ import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
+import { BrokerSettings } from "./BrokerSettings";
+import { AbortTransaction } from "./Deletions";
 import { BrokerLink, TopicList } from "./links";
 import { Traffic } from "./Traffic";
 
@@ -39,8 +41,6 @@ const DISK_COLUMNS: Column<Schemas["LogDir"] & { id: number }>[] = [
 ];
 
 const TRANSACTION_COLUMNS: Column<Schemas["Transaction"]>[] = [
-  { title: "Transactional ID", value: ({ id }) => id },
-  { title: "State", value: ({ state }) => state },
   { title: "Topics", optional: true, value: ({ topics }) => topics.join(), cell: ({ topics }) => <TopicList topics={topics} /> },
   { title: "Partitions", numeric: true, optional: true, value: ({ partitions }) => partitions },
   { title: "Coordinator", numeric: true, optional: true, value: (row) => row.coordinator_id, cell: (row) => <BrokerLink id={row.coordinator_id} /> },
@@ -50,13 +50,18 @@ const TRANSACTION_COLUMNS: Column<Schemas["Transaction"]>[] = [
 
 export function TransactionsCard({ keep }: { keep: (transaction: Schemas["Transaction"]) => boolean }): JSX.Element {
   const polled = usePoll("/transactions", {}, 3000);
+  const columns: Column<Schemas["Transaction"]>[] = [
+    { title: "Transactional ID", value: ({ id }) => id },
+    { title: "State", value: ({ state }) => state, cell: (row) => <span class="setting"><Text value={row.state} /> <AbortTransaction transaction={row} onDone={polled.refresh} /></span> },
+    ...TRANSACTION_COLUMNS,
+  ];
   return (
     <Card title="Open transactions">
       <Loaded of={polled}>
         {({ transactions, complete }) => (
           <>
             {!complete && <p class="stale-note">Incomplete: not all brokers have listed all their transactions.</p>}
-            <Table label="Transactions" columns={TRANSACTION_COLUMNS} rows={transactions.filter(keep)} rowKey={({ id }) => id} empty="No transaction is open." />
+            <Table label="Transactions" columns={columns} rows={transactions.filter(keep)} rowKey={({ id, start_time_ms }) => [id, start_time_ms].join()} empty="No transaction is open." />
           </>
         )}
       </Loaded>
@@ -70,7 +75,9 @@ export function BrokersPage(): JSX.Element {
   const chosen = (broker: number): boolean => id === undefined || id === String(broker);
   return (
     <>
-      <PageHeader title={id === undefined ? "Brokers" : `Broker ${id}`} heading={id && <><a href={href("brokers")}>Brokers</a> / <Text value={id} /></>} />
+      <PageHeader title={id === undefined ? "Brokers" : `Broker ${id}`} heading={id && <><a href={href("brokers")}>Brokers</a> / <Text value={id} /></>}>
+        <a class="button" href={href("acls")}>Kafka ACLs</a>
+      </PageHeader>
       <Loaded of={polled}>
         {(data) => {
           const brokers = data.brokers.filter((broker) => chosen(broker.id));
@@ -84,6 +91,7 @@ export function BrokersPage(): JSX.Element {
                 <Table label="Disks" columns={DISK_COLUMNS} rows={disks} rowKey={(disk) => [disk.id, disk.path].join()} empty="No broker has described its disks." />
               </Card>
               <TransactionsCard keep={(transaction) => chosen(transaction.coordinator_id)} />
+              {id !== undefined && brokers[0]?.online && <BrokerSettings key={id} id={brokers[0].id} />}
             </>
           );
         }}

@@ -1,4 +1,4 @@
-// A change of a topic or a group: a button, a form, and a confirmation that says what will be sent.
+// A change on the brokers: a button, a form, and a confirmation that says what will be sent.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 
@@ -11,6 +11,7 @@ export interface Plan {
   summary: ComponentChildren;
   /** The label of the button that confirms. */
   action: string;
+  danger?: boolean;
   apply: () => Promise<void>;
 }
 
@@ -42,11 +43,11 @@ function Steps({ title, plan, children, onClose }: Props & { onClose: () => void
   return (
     <>
       <Dialog title={title} action="Review" onSubmit={review} onClose={onClose}>
-        {!caller?.administrator && <ErrorNotice error={new ApiError("Unauthenticated", "Only an administrator may change topics and groups.")} />}
+        {!caller?.administrator && <ErrorNotice error={new ApiError("Unauthenticated", "Only an administrator may make changes on the brokers.")} />}
         {children}
       </Dialog>
       {planned && (
-        <Dialog title="Confirm the change" wide action={planned.action} onSubmit={() => planned.apply().then(onClose)} onClose={() => { setPlanned(undefined); }}>
+        <Dialog title="Confirm the change" wide danger={planned.danger} action={planned.action} onSubmit={() => planned.apply().then(onClose)} onClose={() => { setPlanned(undefined); }}>
           {planned.summary}
         </Dialog>
       )}

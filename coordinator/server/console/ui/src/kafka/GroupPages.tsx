@@ -10,6 +10,7 @@ import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll, type Polled } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
+import { DeleteGroup } from "./Deletions";
 import { BrokerLink, GroupLink, TopicLink, TopicList } from "./links";
 import { ResetOffsets } from "./ResetOffsets";
 
@@ -105,6 +106,7 @@ export function GroupPage(): JSX.Element {
       <PageHeader title={`Group ${name}`} heading={<><a href={href("groups")}>Groups</a> / <Text value={name} /></>}>
         {polled.data && <State state={polled.data.state} />}
         {polled.data && <ResetOffsets group={polled.data} onDone={polled.refresh} />}
+        {polled.data && <DeleteGroup name={name} />}
       </PageHeader>
       <Loaded of={polled}>
         {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets }) => (

@@ -6,7 +6,7 @@ import { Card } from "../components/Layout";
 import { ErrorNotice } from "../components/Loaded";
 import { get, toApiError, type ApiError, type QueryOf, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
-import { RecordTable } from "./RecordTable";
+import { HiddenRecords, RecordTable } from "./RecordTable";
 
 const MATCHES_PER_RUN = 50;
 const KEPT_MATCHES = 1000;
@@ -19,6 +19,8 @@ interface Progress {
   scannedBytes: number;
   totalOffsets?: number;
   leftOffsets?: number;
+  hiddenOffsets?: number;
+  undecoded?: number;
   complete: boolean;
   /** The search runs until it has reached one of these. Null while it is stopped. */
   goal: { matches: number; bytes: number } | null;
@@ -34,6 +36,8 @@ function advance(before: Progress, page: Schemas["Records"]): Progress {
   return {
     records, cursor, scannedBytes, leftOffsets,
     totalOffsets: Math.max(before.totalOffsets ?? 0, page.offsets_before + page.offsets_after),
+    hiddenOffsets: page.offsets_hidden,
+    undecoded: (before.undecoded ?? 0) + page.undecoded,
     complete: before.complete && page.complete,
     goal: goesOn ? goal : null,
   };
@@ -43,14 +47,14 @@ function advance(before: Progress, page: Schemas["Records"]): Progress {
 export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/records">; limitBytes: number }): JSX.Element {
   const [start] = useState(query);
   const [progress, setProgress] = useState<Progress>({ records: [], scannedBytes: 0, complete: true, goal: { matches: MATCHES_PER_RUN, bytes: limitBytes } });
-  const { records, cursor, scannedBytes, totalOffsets, leftOffsets, goal, error } = progress;
+  const { records, cursor, scannedBytes, totalOffsets, leftOffsets, hiddenOffsets = 0, undecoded = 0, goal, error } = progress;
 
   useEffect(() => {
     if (goal === null) return;
     const abort = new AbortController();
     const position = cursor == null ? {} : { offset: undefined, time_ms: undefined, after: cursor };
     const step = { ...start, ...position, limit: MATCHES_PER_RUN, scan_bytes: Math.min(STEP_BYTES, goal.bytes - scannedBytes) };
-    get("/topic/records", step, abort.signal, 20_000).then(
+    get("/topic/records", step, abort.signal, 30_000).then(
       (page) => { if (!abort.signal.aborted) setProgress((before) => advance(before, page)); },
       (thrown: unknown) => { if (!abort.signal.aborted) setProgress((before) => ({ ...before, goal: null, error: toApiError(thrown) })); });
     return () => { abort.abort(); };
@@ -73,7 +77,9 @@ export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/rec
       </div>
       {error && <ErrorNotice error={error} />}
       {!progress.complete && <p class="stale-note">Incomplete: a partition did not answer, or has a batch that cannot be read.</p>}
-      <RecordTable topic={start.name} records={records} empty={cursor === null ? "No record matches." : "No match so far."} />
+      <HiddenRecords topic={start.name} offsets={hiddenOffsets} />
+      {undecoded > 0 && <p class="stale-note">{format.plural(undecoded, "record")} with a schema ID could not be decoded, so only the bytes were searched. Open one to see why.</p>}
+      <RecordTable topic={start.name} records={records} empty={cursor === null && hiddenOffsets + undecoded === 0 && progress.complete ? "No record matches." : "No match so far."} />
     </Card>
   );
 }

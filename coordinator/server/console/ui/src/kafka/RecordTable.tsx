@@ -2,21 +2,31 @@
 import "./records.css";
 
 import { Fragment, type JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 
 import { DataView } from "../components/DataView";
 import { ErrorNotice } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
 import { ApiError, open, toApiError, type QueryOf, type Schemas } from "../lib/api";
-import { toApi } from "../lib/bytes";
+import { fromApi, toApi } from "../lib/bytes";
 import * as format from "../lib/format";
-import { href } from "../lib/router";
+import { href, useRoute } from "../lib/router";
 
 type KafkaRecord = Schemas["Record"];
 
-function Preview({ bytes, length }: { bytes: Schemas["Bytes"] | null; length: number }): JSX.Element {
+/** The runs of readable characters, as strings(1) finds them. */
+function readable(bytes: Schemas["Bytes"]): string {
+  return (new TextDecoder().decode(fromApi(bytes).subarray(0, 1024)).match(/[^\p{C}\ufffd]{3,}/gu) ?? []).join(" ");
+}
+
+function Preview({ bytes, decoded, length }: { bytes: Schemas["Bytes"] | null; decoded?: Schemas["Decoded"]; length: number }): JSX.Element {
   if (bytes === null) return <span class="muted">null</span>;
+  if (decoded?.json) return <Preview bytes={decoded.json} length={length} />;
+  if (decoded) {
+    const label = `${format.bytes(bytes.size)} with schema ID ${decoded.schema_id}`;
+    return <><span class="muted">{label}</span> <span class="mono"><Text value={readable(bytes).slice(0, length)} /></span></>;
+  }
   if (bytes.text === undefined) return <span class="muted">{format.bytes(bytes.size)} of binary data</span>;
   if (bytes.size === 0) return <span class="muted">empty</span>;
   return <span class="mono"><Text value={bytes.text.slice(0, length)} />{bytes.text.length > length && "…"}</span>;
@@ -44,16 +54,41 @@ function Field({ label, bytes, query }: { label: string; bytes: Schemas["Bytes"]
   );
 }
 
-function Value({ topic, record: { partition, offset, key, value, headers } }: { topic: string; record: KafkaRecord }): JSX.Element {
+/** A key or value: as JSON if it has a schema, and its bytes on request. */
+function Part({ label, bytes, decoded, query }: { label: string; bytes: Schemas["Bytes"]; decoded?: Schemas["Decoded"]; query: QueryOf<"/topic/record"> }): JSX.Element {
+  const [raw, setRaw] = useState(false);
+  const [loaded, setLoaded] = useState<Partial<Schemas["Decoded"]>>();
+  const { json, error } = loaded ?? decoded ?? {};
+  const missing = decoded !== undefined && error === undefined && json?.truncated !== false;
+  const wanted = JSON.stringify(query);
+  useEffect(() => {
+    if (!missing) return;
+    open("get", "/topic/record", { ...JSON.parse(wanted) as object, decoded: true }).then((response) => response.arrayBuffer()).then(
+      (buffer) => { setLoaded({ json: toApi(new Uint8Array(buffer)) }); },
+      (thrown: unknown) => { setLoaded({ error: toApiError(thrown).message }); });
+  }, [missing, wanted]);
+  return (
+    <>
+      <h3>{label}{decoded && `, with schema ID ${decoded.schema_id}`}</h3>
+      {error !== undefined && <p class="stale-note">Not decoded: <Text value={error} /></p>}
+      {json && !raw ? <DataView label={label} bytes={json} fileName={`${[query.name, query.partition, query.offset, query.part].join("-")}.json`} />
+        : <Field label={label} bytes={bytes} query={query} />}
+      {json && <button type="button" class="quiet" onClick={() => { setRaw(!raw); }}>{raw ? "Show as JSON" : "Show the stored bytes"}</button>}
+    </>
+  );
+}
+
+function Value({ topic, record }: { topic: string; record: KafkaRecord }): JSX.Element {
+  const { partition, offset, key, value, headers, decoded_key, decoded_value } = record;
   const [opened, setOpened] = useState(false);
   const at = { name: topic, partition, offset };
   return (
     <details class="record" onToggle={(event) => { setOpened(event.currentTarget.open); }}>
-      <summary><Preview bytes={value} length={100} /></summary>
+      <summary><Preview bytes={value} decoded={decoded_value} length={100} /></summary>
       {opened && (
         <>
-          {key && <><h3>Key</h3><Field label="Key" bytes={key} query={{ ...at, part: "key" }} /></>}
-          {value && <><h3>Value</h3><Field label="Value" bytes={value} query={{ ...at, part: "value" }} /></>}
+          {key && <Part label="Key" bytes={key} decoded={decoded_key} query={{ ...at, part: "key" }} />}
+          {value && <Part label="Value" bytes={value} decoded={decoded_value} query={{ ...at, part: "value" }} />}
           <h3>{format.plural(headers.length, "header")}</h3>
           {headers.map((header, index) => (
             <Fragment key={index}>
@@ -69,6 +104,17 @@ function Value({ topic, record: { partition, offset, key, value, headers } }: { 
   );
 }
 
+export function HiddenRecords({ topic, offsets }: { topic: string; offsets: number }): JSX.Element | null {
+  const route = useRoute();
+  if (offsets === 0) return null;
+  return (
+    <p class="stale-note">
+      Incomplete: an <a href={href("topic", { name: topic, tab: "consumers" })}>open transaction</a> hides the last {format.plural(offsets, "offset")}.{" "}
+      <a href={route.with({ isolation: "read_uncommitted" })}>Include uncommitted records</a>
+    </p>
+  );
+}
+
 /** Stored records are filtered by a search instead. */
 export function RecordTable({ topic, records, empty, live }: { topic: string; records: KafkaRecord[]; empty: string; live?: boolean }): JSX.Element {
   const columns: Column<KafkaRecord>[] = [
@@ -78,8 +124,8 @@ export function RecordTable({ topic, records, empty, live }: { topic: string; re
       cell: ({ partition, offset }) => <a href={href("topic", { name: topic, tab: "records", partition, offset })}>{offset}</a>,
     },
     { title: "Time", optional: true, value: ({ time_ms }) => time_ms, cell: ({ time_ms }) => <span class="nowrap">{format.dateTime(time_ms)}</span> },
-    { title: "Key", optional: true, value: ({ key }) => key?.text, cell: ({ key }) => <Preview bytes={key} length={40} /> },
-    { title: "Value", value: ({ value }) => value?.text, cell: (record) => <Value topic={topic} record={record} /> },
+    { title: "Key", optional: true, value: (row) => (row.decoded_key?.json ?? row.key)?.text, cell: (row) => <Preview bytes={row.key} decoded={row.decoded_key} length={40} /> },
+    { title: "Value", value: (row) => (row.decoded_value?.json ?? row.value)?.text, cell: (record) => <Value topic={topic} record={record} /> },
   ];
   return (
     <div class="records">

@@ -1,32 +1,42 @@
-// Creating a topic, changing a setting and producing a record.
+// Creating a topic and producing a record.
 import type { JSX } from "preact";
 
 import { Fields, Notice } from "../components/Layout";
 import { Text } from "../components/Text";
-import { send, type Schemas } from "../lib/api";
+import { get, send, type Schemas } from "../lib/api";
 import { fromHex, toBase64 } from "../lib/bytes";
 import { isJson } from "../lib/json";
 import { href, navigate } from "../lib/router";
 import { ChangeButton, invalid, parsePairs, type Plan } from "./ChangeDialog";
+import { SettingValue, withoutUnit } from "./settings";
 
 type Field = (name: string) => string;
 
 const code = (text: string): JSX.Element => <code><Text value={text} /></code>;
+const lines = (text: string): JSX.Element => <>{text.split("\n").map((line, index) => <div key={index}>{code(line)}</div>)}</>;
 const numberOr = (text: string): number | undefined => (text === "" ? undefined : Number(text));
 
 export function CreateTopic(): JSX.Element {
-  const plan = (field: Field): Plan => {
+  const plan = async (field: Field): Promise<Plan> => {
     const query = { name: field("name").trim(), partitions: numberOr(field("partitions")), replication_factor: numberOr(field("replicas")) };
-    const settings = parsePairs(field("settings"));
+    const settings = parsePairs(field("settings")).map(([name, value]) => [name, withoutUnit(name, value)] as const);
+    const online = (await get("/brokers", {})).brokers.filter((broker) => broker.online);
+    // The console's identity may be unable to read the default.
+    const defaults = await get("/broker/settings", { id: online[0]?.id }).then(({ settings }) => settings, () => []);
+    const replicas = query.replication_factor ?? numberOr(defaults.find(({ name }) => name === "default.replication.factor")?.value ?? "");
     return {
       action: "Create",
       summary: (
-        <Fields items={[
-          ["Topic", code(query.name)],
-          ["Partitions", query.partitions ?? "the brokers' default"],
-          ["Replication factor", query.replication_factor ?? "the brokers' default"],
-          ["Settings", code(settings.map((pair) => pair.join("=")).join("\n") || "the defaults")],
-        ]} />
+        <>
+          <Fields items={[
+            ["Topic", code(query.name)],
+            ["Partitions", query.partitions ?? "the brokers' default"],
+            ["Replication factor", replicas ?? "the brokers' default"],
+            ["Settings", settings.length === 0 ? "the defaults"
+              : settings.map(([name, value]) => <div key={name}>{code(`${name}=`)}<SettingValue name={name} value={value} /></div>)],
+          ]} />
+          {replicas === 1 && online.length > 1 && <Notice tone="warning">The topic will have only one replica, so the loss of one disk loses its records.</Notice>}
+        </>
       ),
       apply: async () => {
         await send("post", "/topic", query, JSON.stringify(Object.fromEntries(settings)));
@@ -39,29 +49,7 @@ export function CreateTopic(): JSX.Element {
       <label>Name<input required name="name" autocapitalize="off" spellcheck={false} /></label>
       <label>Partitions<input name="partitions" type="number" min={1} placeholder="default" /></label>
       <label>Replication factor<input name="replicas" type="number" min={1} placeholder="default" /></label>
-      <label>Settings, one on each line<textarea name="settings" rows={3} spellcheck={false} placeholder="retention.ms=86400000" /></label>
-    </ChangeButton>
-  );
-}
-
-export function EditSetting({ topic, setting, onDone }: { topic: string; setting: Schemas["Setting"]; onDone: () => void }): JSX.Element {
-  const plan = (field: Field): Plan => {
-    const value = field("default") ? null : field("value");
-    return {
-      action: "Save",
-      summary: (
-        <>
-          <Fields items={[["Topic", code(topic)], ["Setting", code(setting.name)], ["Now", code(setting.value ?? "–")], ["New", code(value ?? "the brokers' default")]]} />
-          {/^(retention|cleanup)\./.test(setting.name) && <Notice tone="warning">This setting decides which records are deleted. That cannot be undone.</Notice>}
-        </>
-      ),
-      apply: () => send("post", "/topic/settings", { name: topic }, JSON.stringify({ [setting.name]: value })).then(onDone),
-    };
-  };
-  return (
-    <ChangeButton label="Edit" title={`Edit ${setting.name}`} plan={plan}>
-      <label>Value<input name="value" spellcheck={false} autocapitalize="off" defaultValue={setting.value ?? ""} /></label>
-      {setting.is_own && <label class="check"><input name="default" type="checkbox" /> Use the brokers&apos; default</label>}
+      <label>Settings, one on each line<textarea name="settings" rows={3} spellcheck={false} placeholder="retention.ms=7d" /></label>
     </ChangeButton>
   );
 }
@@ -92,7 +80,7 @@ export function ProduceRecord({ name, partitions }: { name: string; partitions: 
     const [key, value] = [typedKey?.text === "" ? null : typedKey, bytesOf(field, "Value")];
     const headers = parsePairs(field("headers"));
     const partition = numberOr(field("partition"));
-    const shown = (bytes: Schemas["NewBytes"], text: string): JSX.Element => (bytes === null ? <em>null</em> : code(text.slice(0, 2000)));
+    const shown = (bytes: Schemas["NewBytes"], text: string): JSX.Element => (bytes === null ? <em>null</em> : lines(text.slice(0, 2000)));
     return {
       action: "Produce",
       summary: (
@@ -102,7 +90,7 @@ export function ProduceRecord({ name, partitions }: { name: string; partitions: 
             ["Partition", partition ?? (key === null ? "any" : "by the key")],
             ["Key", shown(key, field("Key"))],
             ["Value", shown(value, field("Value"))],
-            ["Headers", code(headers.map((pair) => pair.join("=")).join("\n") || "none")],
+            ["Headers", lines(headers.map((pair) => pair.join("=")).join("\n") || "none")],
           ]} />
           {value === null && <Notice tone="warning">In a compacted topic, a null value deletes the key.</Notice>}
           {/^\s*[[{]/.test(value?.text ?? "") && !isJson(value?.text ?? "") && <Notice tone="warning">The value begins like JSON, but is not valid JSON.</Notice>}

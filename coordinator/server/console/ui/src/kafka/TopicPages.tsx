@@ -1,19 +1,22 @@
 // The list of topics, and one topic.
 import type { JSX } from "preact";
 
-import { Badge, Card, PageHeader, Stats, Tabs, useChoice } from "../components/Layout";
+import { Badge, Card, Notice, PageHeader, Stats, Tabs, useChoice } from "../components/Layout";
 import { Loaded } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
-import type { Schemas } from "../lib/api";
+import { send, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
 import { TransactionsCard } from "./BrokersPage";
+import { DeleteTopic } from "./Deletions";
 import { GroupsCard } from "./GroupPages";
 import { BrokerLink, TopicLink } from "./links";
+import { AddPartitions, DeleteRecords, ElectLeaders } from "./PartitionChanges";
 import { Records } from "./Records";
-import { CreateTopic, EditSetting, ProduceRecord } from "./TopicChanges";
+import { EditSetting, SettingValue } from "./settings";
+import { CreateTopic, ProduceRecord } from "./TopicChanges";
 import { Traffic } from "./Traffic";
 
 type Partition = Schemas["Partition"];
@@ -50,7 +53,8 @@ export function TopicsPage(): JSX.Element {
   );
 }
 
-function Partitions({ name, partitions }: Schemas["Topic"]): JSX.Element {
+function Partitions({ topic, onDone }: { topic: Schemas["Topic"]; onDone: () => void }): JSX.Element {
+  const { name, partitions } = topic;
   const route = useRoute();
   const only = route.query.partition;
   const columns: Column<Partition>[] = [
@@ -69,8 +73,14 @@ function Partitions({ name, partitions }: Schemas["Topic"]): JSX.Element {
     { title: "End offset", numeric: true, value: (row) => row.end_offset },
     { title: "Size", numeric: true, optional: true, value: (row) => row.size_bytes, cell: ({ size_bytes }) => format.bytes(size_bytes) },
   ];
+  const actions = (
+    <>
+      {only !== undefined && <a href={route.with({ partition: null })}>Show all partitions</a>}
+      <AddPartitions topic={topic} onDone={onDone} /><ElectLeaders topic={topic} onDone={onDone} /><DeleteRecords topic={topic} onDone={onDone} />
+    </>
+  );
   return (
-    <Card title="Partitions" actions={only !== undefined && <a href={route.with({ partition: null })}>Show all partitions</a>}>
+    <Card title="Partitions" actions={actions}>
       <Table main label="Partitions" columns={columns} rows={partitions.filter(({ id }) => only === undefined || only === String(id))} rowKey={({ id }) => id}
         empty="There are none." />
     </Card>
@@ -83,7 +93,13 @@ function Settings({ topic, onChanged }: { topic: Schemas["Topic"]; onChanged: ()
     { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
     {
       title: "Value", value: ({ value }) => value,
-      cell: (row) => <span class="setting"><code><Text value={row.value ?? "–"} /></code> <EditSetting topic={topic.name} setting={row} onDone={onChanged} /></span>,
+      cell: ({ name, value, is_own }) => (
+        <span class="setting">
+          <SettingValue name={name} value={value} />{" "}
+          <EditSetting name={name} value={value} owner={["Topic", topic.name]} removal={is_own ? "Use the brokers' default" : undefined}
+            save={(body) => send("post", "/topic/settings", { name: topic.name }, body).then(onChanged)} />
+        </span>
+      ),
     },
     { title: "Source", value: sourceOf, cell: (row) => (row.is_own ? <Badge tone="accent">topic</Badge> : <span class="muted">{sourceOf(row)}</span>) },
   ];
@@ -97,6 +113,13 @@ function Consumers({ name }: { name: string }): JSX.Element {
       <TransactionsCard keep={({ topics }) => topics.includes(name)} />
     </>
   );
+}
+
+function OneReplica({ name }: { name: string }): JSX.Element | null {
+  const online = usePoll("/brokers", {}, 0).data?.brokers.filter((broker) => broker.online).length ?? 0;
+  if (online < 2) return null;
+  const command = `synod topic alter ${name} --replication-factor ${String(Math.min(online, 3))}`;
+  return <Notice tone="neutral"><span>This topic has only one replica. To survive the loss of a disk, run <code><Text value={command} /></code>.</span></Notice>;
 }
 
 /** Null if it is unknown for any partition. */
@@ -114,10 +137,12 @@ export function TopicPage(): JSX.Element {
     <>
       <PageHeader title={`Topic ${name}`} heading={<><a href={href("topics")}>Topics</a> / <Text value={name} /></>}>
         {polled.data && <ProduceRecord name={name} partitions={polled.data.partitions.length} />}
+        {polled.data && <DeleteTopic name={name} />}
       </PageHeader>
       <Loaded of={polled}>
         {(topic) => (
           <>
+            {topic.partitions.some(({ replicas }) => replicas.length === 1) && <OneReplica name={name} />}
             <Stats items={[
               ["Partitions", format.count(topic.partitions.length)],
               ["Under-replicated", format.count(topic.partitions.filter(({ in_sync, replicas }) => in_sync.length < replicas.length).length)],
@@ -125,7 +150,7 @@ export function TopicPage(): JSX.Element {
               ["Size of one replica", format.bytes(total(topic.partitions, ({ size_bytes }) => size_bytes))],
             ]} />
             <Tabs label="Views of the topic" parameter="tab" choices={TABS} reset={{ ...Object.fromEntries(Object.keys(query).map((key) => [key, null])), name }} />
-            {tab === "partitions" && <Partitions {...topic} />}
+            {tab === "partitions" && <Partitions topic={topic} onDone={polled.refresh} />}
             {tab === "records" && <Records name={name} partitions={topic.partitions.length} />}
             {tab === "consumers" && <Consumers name={name} />}
             {tab === "traffic" && <Traffic name={name} />}

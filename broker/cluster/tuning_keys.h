@@ -8,12 +8,12 @@
 
 #include "broker/cluster/topic_setting_table.h"
 
-namespace synod::broker::handlers {
+namespace synod::broker::cluster {
 
 // nullopt: `key` is not one of them.
-std::optional<cluster::ConfigType> TuningKeyType(std::string_view key);
+std::optional<ConfigType> TuningKeyType(std::string_view key);
 
 // `key` must be one of them. nullopt: the value is valid.
 std::optional<std::string> ProblemOfTuningValue(const std::string& key, const std::string& value);
 
-}  // namespace synod::broker::handlers
+}  // namespace synod::broker::cluster

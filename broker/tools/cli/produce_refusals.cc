@@ -1,0 +1,59 @@
+#include "broker/tools/cli/produce_refusals.h"
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/restoring.h"
+#include "broker/model/topic_settings.h"
+#include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/setting_text.h"
+
+namespace synod::cli {
+namespace {
+
+std::string ExplainTimeout(const std::string& name, const kafka::Topic& topic, kafka::Settings& settings) {
+  if (settings[broker::kReadOnlySetting].value == "true") {
+    return absl::StrCat("the topic is read-only; `synod topic alter ", name, " --remove-config ",
+                        broker::kReadOnlySetting, "` ends that");
+  }
+  if (settings.contains(broker::cluster::kRestoringSetting)) return "`synod topic restore` has not finished the topic";
+  size_t needed = 0;
+  if (!absl::SimpleAtoi(settings["min.insync.replicas"].value.value_or(""), &needed)) needed = 0;
+  for (const auto& [id, partition] : topic.partitions) {
+    if (partition.leader < 0) return absl::StrCat("partition ", id, " has no leader; see `synod health`");
+    if (partition.in_sync.size() < std::min(needed, partition.replicas.size()))
+      return absl::StrCat("partition ", id, " has fewer in-sync replicas than min.insync.replicas; see `synod health`");
+  }
+  return "a topic takes no records while a link copies it (`synod link list`) or its disk is full (`synod health`)";
+}
+
+}  // namespace
+
+std::string ExplainRefusal(BrokerConnections& brokers, const std::string& topic, rd_kafka_resp_err_t error,
+                           bool has_keys) {
+  if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+    return "this user needs Write on the topic; see `synod topic acl add --help`";
+  const absl::StatusOr<kafka::Topic> found = brokers.Topic(topic);
+  if (absl::IsNotFound(found.status())) return "the topic does not exist; `synod topic create` creates it";
+  if (!found.ok()) return "";
+  kafka::Settings settings = SettingsOf(brokers, topic).value_or(kafka::Settings());
+  switch (error) {
+    case RD_KAFKA_RESP_ERR_INVALID_RECORD:
+    case RD_KAFKA_RESP_ERR_INVALID_MSG:
+      if (has_keys || settings["cleanup.policy"].value.value_or("").find("compact") == std::string::npos) return "";
+      return "the topic is compacted, so each record needs a key; use --key or --key-separator";
+    case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
+      return "the topic's max.message.bytes is " +
+             SettingText("max.message.bytes", settings["max.message.bytes"].value.value_or("lower"));
+    case RD_KAFKA_RESP_ERR_RECORD_LIST_TOO_LARGE:
+      return "a batch is larger than the topic's segment.bytes";
+    case RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION:
+      return absl::StrCat("the topic's last partition is ", found->partitions.size() - 1);
+    case RD_KAFKA_RESP_ERR__MSG_TIMED_OUT:
+    case RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS:
+      return ExplainTimeout(topic, *found, settings);
+    default:
+      return "";
+  }
+}
+
+}  // namespace synod::cli

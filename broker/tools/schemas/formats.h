@@ -1,0 +1,35 @@
+// Turns payloads into JSON. The libraries behind it trust their input too much for a server: call it only in the
+// process of decoder_process.h.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace synod::schemas {
+
+inline constexpr size_t kMaxPayloadBytes = 4 << 20, kMaxJsonBytes = 16 << 20;
+inline constexpr int kMaxNesting = 100;
+
+struct SchemaText {
+  std::string name;  // by which the others refer to it
+  std::string text;
+};
+struct Schema {
+  std::string type;               // AVRO, PROTOBUF or JSON
+  std::vector<SchemaText> texts;  // each after those that it refers to, so the schema's own is the last
+};
+
+// Returns JSON without white space. InvalidArgument: the payload does not match the schema, or exceeds a limit.
+using ToJson = std::function<absl::StatusOr<std::string>(std::string_view payload)>;
+
+// InvalidArgument: the schema cannot be parsed.
+absl::StatusOr<ToJson> CompileSchema(const Schema& schema);
+absl::StatusOr<ToJson> CompileAvro(const std::vector<SchemaText>& texts);      // avro.cc
+absl::StatusOr<ToJson> CompileProtobuf(const std::vector<SchemaText>& texts);  // protobuf.cc
+
+}  // namespace synod::schemas

@@ -1,0 +1,260 @@
+"""An operator's daily tasks on three brokers, with `synod` and in the console, and the results that must not pass for success."""
+import json
+import sys
+import types
+from pathlib import Path
+
+from tests.console.api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
+from tests.console.browser import Browser, Keys, checked
+from tests.console.topics_test import SECONDS, create, until
+from tests.console.transactional import Producer
+
+BROKERS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",
+           "auto.leader.rebalance.enable": "false", "synod.disconnect.grace.ms": 1000}
+
+
+def setup(site):
+    (server,) = site.start_ensemble(1, {**WRITE, "admin.console.kafkaChanges": "true", "audit.enable": "true"})
+    state = types.SimpleNamespace(site=site, server=server, api=Api(server), admin=Api(server, TOKEN), synod=site.synod,
+                                  brokers=site.start_brokers([1, 2, 3], BROKERS))
+    eventually(lambda: "transactions" in site.synod("get", "/synod/features", code=None).stdout, "transactions are enabled", SECONDS)
+    return state
+
+
+def with_browser(site):
+    state = setup(site)
+    browser = state.browser = site.cleanup.enter_context(Browser())
+    browser.open(state.server, "/ui/topics")
+    browser.click("button", "Sign in")
+    browser.fill("User", TOKEN.split(":")[0])
+    browser.fill("Password", TOKEN.split(":")[1], Keys.ENTER)
+    browser.see("Administrator")
+    return state
+
+
+def has(text, part):
+    check(part in text, f"{part!r} is not in {text!r}")
+
+
+def partitions(state, topic):
+    return json.loads(state.synod("--json", "topic", "describe", topic).stdout)["partitions"]
+
+
+def records(state, topic):
+    return state.synod("consume", topic, "--until-end").stdout.split()
+
+
+def one_replica_is_named_and_raised(state):
+    has(state.synod("topic", "create", "single", "-p", 3).stderr, "single --replication-factor 3")
+    equal(state.synod("topic", "create", "triple", "-r", 3).stderr, "")
+    has(state.synod("produce", "typo", "x").stderr, "typo has only one replica")
+    has(state.synod("health").stdout, "Topics single, typo have only one replica.")
+    values = [f"{number}{'x' * 1000}" for number in range(300)]
+    state.synod("produce", "single", "-K", ":", stdin="".join(f"{value[:3]}:{value}\n" for value in values))
+    has(state.synod("topic", "alter", "single", "-r", 4, code=1).stderr, "only 3 are running")
+    state.synod("topic", "alter", "single", "-r", 2, "--config", "retention.ms=1", "--dry-run", code=2)
+    has(state.synod("topic", "alter", "single", "-r", 3, "--dry-run").stdout, "Partitions to reassign: 3")
+    equal([len(p["replicas"]) for p in partitions(state, "single")], [1] * 3)
+    for factor in 3, 2:
+        has(state.synod("topic", "alter", "single", "-r", factor, "--throttle", "10M").stdout, f"has replication factor {factor}.")
+        eventually(lambda factor=factor: [(len(p["replicas"]), len(p["in_sync"])) for p in partitions(state, "single")]
+                   == [(factor, factor)] * 3, "the brokers know the new replicas", SECONDS)
+        equal(sorted(records(state, "single")), sorted(values))
+    check("throttled" not in state.synod("topic", "describe", "single").stdout + state.synod("broker", "config", 1).stdout, "a throttle")
+    has(state.synod("health").stdout, "Topic typo has only one replica.")
+
+
+def records_are_deleted_only_on_request(state):
+    create(state, "old", 1, 3)
+    state.synod("produce", "old", *"abcde")
+    has(state.synod("topic", "delete-records", "old", "--before", 2).stderr, "dry run")
+    has(state.synod("topic", "delete-records", "old", "--before", 1797669000, "--execute", code=1).stderr, "past the end")
+    has(state.synod("topic", "delete-records", "old:1", "--before", 1, "--execute", code=1).stderr, "no partition 1")
+    state.synod("topic", "delete-records", "old", "--before", "-1h", "--execute")
+    equal(records(state, "old"), list("abcde"))
+    done = json.loads(state.synod("--json", "topic", "delete-records", "old:0", "--before", 2, "--execute").stdout)
+    equal((done["new_first_offset"], records(state, "old")), (2, list("cde")))
+    create(state, "table", 1, 3, "cleanup.policy=compact")
+    has(state.synod("topic", "delete-records", "table", "--before", "end", "--execute", code=1).stderr, "cleanup.policy")
+
+
+def settings_have_units_and_names_are_checked(state):
+    state.synod("topic", "create", "units", "-r", 3, "-c", "retention.ms=1d12h", "-c", "retention.bytes=2T")
+    equal(json.loads(state.synod("--json", "topic", "describe", "units").stdout)["settings"],
+          {"retention.bytes": str(2 << 40), "retention.ms": "129600000"})
+    has(state.synod("topic", "describe", "units").stdout, "129600000 (1d12h)")
+    has(state.synod("topic", "alter", "units", "-c", "retention.ms=2592000").stderr, "is 43m12s")
+    for wrong in "retention.ms=1M", "retention.ms=500us", "retention.bytes=1GB", "retention.bytes=7d":
+        has(state.synod("topic", "alter", "units", "-c", wrong, code=2).stderr, wrong)
+    has(state.synod("topic", "alter", "units", "--remove-config", "retention.sm", code=1).stderr, "no such config")
+    state.synod("topic", "alter", "units", "--remove-config", "segment.ms")
+
+    def source(broker):
+        lines = map(json.loads, state.synod("--json", "broker", "config", broker, "--all").stdout.splitlines())
+        return next((line["value"], line["source"]) for line in lines if line["name"] == "log.roll.ms")
+
+    state.synod("broker", "config", "-c", "log.roll.ms=2d")
+    state.synod("broker", "config", 2, "-c", "log.roll.ms=1h")
+    eventually(lambda: (source(3), source(2)) == (("172800000", "all brokers"), ("3600000", "this broker")), "both apply", SECONDS)
+    state.synod("broker", "config", 2, "--remove-config", "log.roll.ms")
+    equal(source(2), ("172800000", "all brokers"))
+    for words in (2, "--remove-config", "log.rol.ms"), (2, "-c", "log.rol.ms=1"), (9,), (1, "-c", "broker.id=5"), (1, "--log-level", "x"):
+        state.synod("broker", "config", *words, code=1)
+    has(state.synod("broker", "config", 1, "-c", "num.io.threads=9").stderr, "no effect")
+    state.synod("broker", "config", 3, "--log-level", "warn")
+    has(state.brokers[2].page("/log/level"), "warn")
+
+
+def produce_says_why_and_takes_a_file(state):
+    create(state, "files", 1, 3, "max.message.bytes=2K")
+    state.synod("produce", "files", "-", stdin="two\nlines")
+    equal(state.synod("consume", "files", "-e", "-f", "[%s]").stdout, "[two\nlines]")
+    state.synod("produce", "files", "a", "-", code=2)
+    has(state.synod("produce", "files", stdin="a\r\nb\r\n").stderr, "CRLF")
+    has(state.synod("produce", "files", "x" * 3000, code=1).stderr, "max.message.bytes is 2048")
+    create(state, "keyed", 1, 3, "cleanup.policy=compact")
+    has(state.synod("produce", "keyed", "x", code=1).stderr, "needs a key")
+    create(state, "frozen", 1, 3, "synod.read.only=true")
+    has(state.synod("--timeout", 1, "produce", "frozen", "x", code=None).stderr, "read-only")
+
+
+def a_password_is_not_taken_for_a_hash(state):
+    state.synod("create", "/app")
+    for words in ("acl", "set", "/app"), ("create", "/other", "--acl"):
+        said = state.synod(*words, "world:anyone:r,digest:bob:s3cret:cdrwa", code=2).stderr
+        check("digest-password" in said and "s3cret" not in said, said)
+    entry = json.dumps([{"scheme": "digest", "id": "bob:s3cret", "permissions": "cdrwa"}])
+    has(state.api.fails(400, "BadArguments", "PUT", "/znode/acl", entry, path="/app")["error"], "not a password")
+    state.synod("acl", "set", "/app", "digest-password:bob:s3cret:cdrwa")
+    state.synod("--auth", "digest:bob:s3cret", "get", "/app")
+
+
+def an_aborted_tail_is_no_lag(state):
+    create(state, "tail", 1, 3)
+    with Producer(state.brokers[0].address, "tail-1") as producer:
+        producer.begin("tail", "abc").commit()
+        producer.begin("tail", "X" * 20).abort()
+    eventually(lambda: state.api.get("/topic/records", name="tail")["offsets_hidden"] == 0, "the abort is complete", SECONDS)
+    equal(state.synod("consume", "tail", "--group", "billing", "--until-end").stdout.split(), list("abc"))
+    check('"lag":0' in (said := state.synod("--json", "group", "describe", "billing").stdout) and '"lag":2' not in said, said)
+
+
+def change(browser, title, action, shown, **fields):
+    browser.click("button", title)
+    for label, text in fields.items():
+        browser.fill(label.replace("_", " "), text)
+    browser.click("button", "Review")
+    browser.see(shown, within=("dialog", "Confirm the change"))
+    check("u{a}" not in browser.text(), "a line feed is shown as an escape")
+    browser.click("button", action, within=("dialog", "Confirm the change"))
+    browser.see_no("Confirm the change")
+
+
+def audited(state, *operations):
+    def found():
+        lines = map(json.loads, Path(state.server.data, "audit.log").read_text(encoding="utf-8").split("\n")[:-1])
+        return {line["operation"] for line in lines if line["result"] == "success"} >= set(operations)
+    eventually(found, f"{operations} are audited", SECONDS)
+
+
+@checked
+def the_console_changes_topics_groups_and_brokers(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topics")
+    change(browser, "Create topic", "Create", "only one replica", Name="made", Settings="retention.ms=7d\nsegment.bytes=1M")
+    browser.see("synod topic alter made --replication-factor 3")
+    state.synod("produce", "made", *"abc")
+    state.synod("consume", "made", "--group", "readers", "--until-end")
+    browser.wait(lambda: browser.rows("Partitions")[0][5] == "3", "the end offset")
+    change(browser, "Delete records", "Delete records", "2 offsets", Partition="0", First_offset="2")
+    equal(records(state, "made"), ["c"])
+    change(browser, "Add partitions", "Add partitions", "another partition", New_total="2")
+    browser.wait(lambda: len(browser.rows("Partitions")) == 2, "the new partition")
+    browser.click("link", "Settings")
+    browser.see("604800000 (7 days)")
+    change(browser, "Edit retention.ms", "Save", "2592000 (43 min)", Value="2592000")
+    browser.open(state.server, "/ui/group", name="readers")
+    change(browser, "Delete group", "Delete group", "committed offsets", Type="readers")
+    check("readers" not in state.synod("group", "list").stdout, "the group remains")
+    browser.open(state.server, "/ui/topic", name="made")
+    change(browser, "Delete topic", "Delete topic", "undelete", Type="made")
+    eventually(lambda: "made" not in state.synod("topic", "list").stdout, "the topic is deleted", SECONDS)
+    browser.open(state.server, "/ui/brokers", id=2, **{"settings.filter": "log.roll.ms"})
+    change(browser, "Edit log.roll.ms", "Save", "(12 h)", Value="12h")
+    has(state.synod("broker", "config", 2).stdout, "43200000 (12h)")
+    state.synod("topic", "acl", "add", "--topic", "<b>", "--deny-principal", "User:eve", "--operation", "Read")
+    until(state, "/acls", lambda body: body["acls"])
+    browser.click("link", "Kafka ACLs")
+    browser.wait(lambda: browser.rows("ACLs") == [["Topic", "<b>", "User:eve", "Deny", "Read", "*"]], "the ACL")
+    audited(state, "DeleteRecords", "CreatePartitions", "DeleteGroups", "DeleteTopics")
+    for method, path in (("DELETE", "/topic"), ("DELETE", "/group"), ("DELETE", "/topic/records"), ("DELETE", "/transaction"),
+                         ("POST", "/topic/partitions"), ("POST", "/topic/election"), ("POST", "/broker/settings")):
+        state.api.fails(401, "Unauthenticated", method, path, name="made")
+
+
+@checked
+def an_open_transaction_is_named_and_aborted(state):
+    create(state, "held", 1, 3)
+    with Producer(state.brokers[0].address, "stuck") as producer:
+        producer.begin("held", ["unfinished"])
+    state.synod("produce", "held", "-k", "order-7", "paid")
+    has(state.synod("consume", "held", "--key", "order-7", "--until-end").stderr, "an open transaction kept the last 2 offsets")
+    equal(json.loads(state.synod("--json", "consume", "held", "--until-end").stderr)["warning"], "OpenTransaction")
+    state.admin.fails(409, "Conflict", "DELETE", "/transaction", id="stuck", start_time_ms=1)
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="held", tab="records", key="order-7")
+    browser.see("hides the last 2 offsets")
+    browser.see_no("No record matches")
+    browser.click("link", "open transaction")
+    change(browser, "Abort transaction", "Abort transaction", "fenced", Type="stuck")
+    eventually(lambda: (done := state.synod("consume", "held", "--until-end")).stdout + done.stderr == "paid\n", "it is readable", SECONDS)
+    audited(state, "AbortTransaction")
+
+
+@checked
+def leaders_are_elected(state):
+    def leaders(topic):
+        return [p["leader"] for p in until(state, "/topic", lambda _: True, name=topic)["partitions"]]
+
+    def restart(broker):
+        broker.start().wait_ready()
+        until(state, "/brokers", lambda body: body["under_replicated"] == body["offline"] == 0 and body["brokers"][broker.id - 1]["online"])
+
+    browser, (_, second, third) = state.browser, state.brokers
+    for topic in "one", "two":
+        create(state, topic, 3, 3)
+    preferred = {topic: leaders(topic) for topic in ("one", "two")}
+    third.stop()
+    eventually(lambda: 3 not in leaders("one") + leaders("two"), "broker 3 leads nothing", SECONDS)
+    has(state.synod("topic", "elect", "one", code=1).stderr, "broker 3, is offline")
+    restart(third)
+    has(state.synod("topic", "elect", "one").stdout, "Elected the preferred leader")
+    browser.open(state.server, "/ui/topic", name="two")
+    change(browser, "Elect leaders", "Elect", "preferred")
+    eventually(lambda: {topic: leaders(topic) for topic in preferred} == preferred, "the preferred leaders lead", SECONDS)
+    has(state.synod("topic", "elect").stderr, "already has its preferred leader")
+
+    create(state, "pair", 3, 2)
+    (index,) = (p["partition"] for p in partitions(state, "pair") if 1 not in p["replicas"])
+    second.stop()
+    until(state, "/topic", lambda body: body["partitions"][index]["in_sync"] == [3], name="pair")
+    third.stop()
+    until(state, "/topic", lambda body: body["partitions"][index]["leader"] is None, name="pair")
+    browser.open(state.server, "/ui/brokers")
+    browser.wait(lambda: f"Without a leader: pair/{index} Under-replicated: one/0" in " ".join(browser.texts("region", "Health")[0].split()),
+                 "each list has a label")
+    second.start().wait_ready()
+    until(state, "/brokers", lambda body: body["brokers"][1]["online"])
+    state.synod("topic", "elect", "--unclean", code=2)
+    has(state.synod("topic", "elect", "pair", "--unclean").stdout, f"Elected a leader of pair/{index}")
+    eventually(lambda: leaders("pair")[index] == 2, "broker 2 leads", SECONDS)
+
+
+if __name__ == "__main__":
+    sys.exit(main(
+        "console-tasks",
+        *alone(setup, one_replica_is_named_and_raised),
+        (with_browser, [records_are_deleted_only_on_request, settings_have_units_and_names_are_checked, produce_says_why_and_takes_a_file,
+                        a_password_is_not_taken_for_a_hash, an_aborted_tail_is_no_lag, the_console_changes_topics_groups_and_brokers,
+                        an_open_transaction_is_named_and_aborted]),
+        *alone(with_browser, leaders_are_elected)))
