@@ -2,16 +2,21 @@
 import asyncio
 from collections.abc import Callable, Sequence
 
-from . import errors
+from . import errors, process
+from .callbacks import Callback
+from .ephemerals import submit_write
 from .lock import CANDIDATE_PREFIX, LOCK_PREFIX, AsyncLock, in_order
 from .operations import Compare, Create, Delete, OnExisting, Operation, SetACLs, SetData, part_of_multi
+from .registration import AsyncRegistration
 from .servers import Servers, Tls
 from .session import Session, State
 from .v1 import coordination_pb2 as pb
 from .values import ACL, Child, Consistency, Cursor, Permissions, Result, Stat, data_of, stat_of
+from .views import AsyncView, ChildrenView, DataView
 from .watch import AsyncWatch, WatchChannels
 
 _CLOSE_SECONDS = 3.0
+_CLOSER = "synod-closer"
 
 
 class AsyncClient:
@@ -19,7 +24,7 @@ class AsyncClient:
 
     Requests run in the order of the calls, and wait through failovers for `request_timeout` seconds. A write is applied once, however
     often it has to be sent. `timeout` is the session's; after an expiry, the next request opens a new session. `on_state` is called on the
-    event loop. A version of -1 matches any.
+    event loop, and like every callback may be `async def`. A version of -1 matches any.
     """
 
     def __init__(self, hosts: str = "127.0.0.1:2181", *, timeout: float = 10, request_timeout: float = 30, tls: Tls | None = None,
@@ -28,38 +33,42 @@ class AsyncClient:
             raise ValueError(f"timeout is {timeout} and request_timeout is {request_timeout}; both are positive numbers of seconds")
         self._servers = Servers(hosts, tls, auth_data)
         self._timeout, self._request_timeout = timeout, request_timeout
-        self._on_state = on_state
+        self._on_state = Callback(on_state)
+        self._process = process.current  # in which it was started
+        self._opens_on_demand = False  # it stands for a started client of the parent process
+        self._inherited_zxid = 0
+        self._closer: asyncio.Task[None] | None = None
         self._session: Session | None = None
         self._watches = WatchChannels(self._servers)
 
     @property
     def state(self) -> State:
-        return State.CLOSED if self._session is None else self._session.state
+        return State.CLOSED if self._session is None or self._process is not process.current else self._session.state
 
     @property
     def session_id(self) -> int:
         """As in Stat.ephemeral_owner; 0 while there is no session."""
-        return 0 if self._session is None else self._session.id
+        return 0 if self._session is None or self._process is not process.current else self._session.id
 
     async def start(self) -> None:
         """Opens the session. Raises ConnectionLoss, with each server's reason, if that takes longer than the session timeout."""
         if self._session is not None:
+            process.check_owner(self._process, "this AsyncClient")
             raise RuntimeError("the client was already started; make a new one")
         session = self._open_session()
         try:
             await session.submit(pb.Request(who_am_i=pb.WhoAmI()), False, self._timeout)
         except BaseException as error:
-            await self.close()
+            await self._close(0)
             if isinstance(error, errors.OperationTimeoutError):
                 raise errors.ConnectionLoss(f"cannot connect within {self._timeout} s: {session.failures()}. Check that these are gRPC "
                                             "ports, and that tls= matches their TLS settings") from None
             raise
+        await self._on_state.finish()
 
     async def close(self) -> None:
         """Ends the session, which deletes its ephemeral znodes, and all watches. Idempotent."""
-        await self._watches.close()
-        if self._session is not None:
-            await self._session.close(_CLOSE_SECONDS)
+        await self._close(_CLOSE_SECONDS)
 
     async def __aenter__(self) -> "AsyncClient":
         await self.start()
@@ -108,7 +117,7 @@ class AsyncClient:
 
     async def multi(self, *operations: Operation) -> list[Result]:
         """Applies all operations or none. The exception is that of the first one that fails, and has its `index`."""
-        reply = await self._submit(pb.Request(multi=pb.Multi(operations=self._parts(operations))), True)
+        reply = await self._submit_creates(pb.Request(multi=pb.Multi(operations=self._parts(operations))))
         return self._results(reply, operations)
 
     async def transaction(self, conditions: Sequence[Compare], then: Sequence[Operation] = (),
@@ -116,7 +125,7 @@ class AsyncClient:
         """Atomically applies `then` as a multi if all conditions hold, and else `otherwise`. Returns whether they held."""
         txn = pb.Txn(compares=[one.message(self._servers.add_chroot(one.path)) for one in conditions], then_operations=self._parts(then),
                      else_operations=self._parts(otherwise))
-        reply = await self._submit(pb.Request(txn=txn), True)
+        reply = await self._submit_creates(pb.Request(txn=txn))
         return reply.succeeded, self._results(reply, then if reply.succeeded else otherwise)
 
     # ---- reads ----
@@ -184,16 +193,37 @@ class AsyncClient:
         """Returns a zxid that includes every write acknowledged before the call. Later reads are at least as new."""
         return (await self._read(pb.Request(sync=pb.Sync(path="/")), "sync", Consistency.SESSION)).zxid
 
-    # ---- watches, locks and elections ----
+    # ---- watches, views, registrations, locks and elections ----
 
     async def watch(self, path: str, *, recursive: bool = False, with_data: bool = False, after: Cursor | None = None) -> AsyncWatch:
         """Every change of the znode, which need not exist, from now on or after a cursor. To miss nothing, watch first and then read.
 
         `recursive` adds the znodes below it, in place of the CHILD events.
         """
+        self._check_usable()
         request = pb.WatchRequest(path=self._servers.add_chroot(path), recursive=recursive, with_data=with_data,
                                   credentials=self._servers.credentials)
         return AsyncWatch(self._watches, request, Cursor(await self.sync()) if after is None else Cursor(*after))
+
+    async def data_view(self, path: str, *, on_change: Callable[[tuple[bytes | None, Stat] | None], object] | None = None
+                        ) -> AsyncView[tuple[bytes | None, Stat]]:
+        """Keeps the znode's data and Stat in `value`. `on_change` is called with the first value, and then with each new one."""
+        return await DataView(self._current_session, path, self._servers.add_chroot(path), on_change)._start(self._request_timeout)
+
+    async def children_view(self, path: str, *, on_change: Callable[[list[str] | None], object] | None = None) -> AsyncView[list[str]]:
+        """As data_view(), for the names of the znode's children."""
+        return await ChildrenView(self._current_session, path, self._servers.add_chroot(path), on_change)._start(self._request_timeout)
+
+    async def register(self, path: str, value: bytes | None = b"", *, acl: Sequence[ACL] | None = None,
+                       timeout: float | None = None) -> AsyncRegistration:
+        """Creates an ephemeral znode and its parents, and again whenever it is gone.
+
+        While another session has the znode, it waits for `timeout` seconds, by default request_timeout, and then raises NodeExistsError.
+        """
+        full = self._servers.add_chroot(path)
+        registration = AsyncRegistration(self._current_session, lambda create: self._create(create, full, True),
+                                         Create(path, value, acl=acl, ephemeral=True), full, self._request_timeout)
+        return await registration._start(timeout)
 
     def lock(self, path: str, value: bytes = b"", *, timeout: float | None = None,
              on_loss: Callable[[], object] | None = None) -> AsyncLock:
@@ -220,28 +250,69 @@ class AsyncClient:
 
     def _contender(self, path: str, prefix: str, value: bytes, timeout: float | None, on_loss: Callable[[], object] | None) -> AsyncLock:
         return AsyncLock(self._current_session, lambda: self.ensure_path(path), self._servers.add_chroot(path), prefix, value, timeout,
-                         on_loss)
+                         self._request_timeout, on_loss)
+
+    def _succeed(self, parents: "AsyncClient") -> None:
+        """Takes the place of a client of the parent process, with a session of its own that the first request opens."""
+        self._opens_on_demand = (parents._session is not None or parents._opens_on_demand) and not parents._watches.closed
+        self._inherited_zxid = parents._inherited_zxid if parents._session is None else parents._session.last_zxid
 
     def _open_session(self) -> Session:
-        last_zxid = 0 if self._session is None else self._session.last_zxid
+        process.check_usable()
+        last_zxid = self._inherited_zxid if self._session is None else self._session.last_zxid
         self._session = Session(self._servers, self._timeout, last_zxid)
-        self._session.listeners.append(self._notify)
+        self._session.listeners.append(self._on_state)
+        if self._closer is None:
+            self._process = process.current
+            self._process.clients[self] = self._session.loop
+            self._closer = asyncio.create_task(self._close_with_the_loop(), name=_CLOSER)
         return self._session
 
-    def _notify(self, state: State) -> None:
-        if self._on_state is not None:
-            asyncio.get_running_loop().call_soon(self._on_state, state)
+    async def _close_with_the_loop(self) -> None:
+        """asyncio.run ends by cancelling all tasks, the session's too. The others may still need the client to clean up."""
+        try:
+            await asyncio.Event().wait()
+        except asyncio.CancelledError:
+            if self._session is not None and not self._watches.closed and self._process is process.current:
+                await self._session.restart()
+                if others := [task for task in asyncio.all_tasks() if task.cancelling() and task.get_name() != _CLOSER]:
+                    await asyncio.wait(others, timeout=_CLOSE_SECONDS)
+                await self.close()
+
+    async def _close(self, timeout: float) -> None:
+        if self._session is not None and self._process is not process.current:
+            return
+        if self._closer is not None and not self._closer.cancelling():
+            self._closer.cancel()
+        try:
+            await self._watches.close()
+        finally:
+            if self._session is not None:
+                await self._session.close(timeout)
+        self._process.clients.pop(self, None)
+        await self._on_state.finish()
+
+    def _check_usable(self) -> None:
+        if self._session is None:
+            return process.check_usable()
+        process.check_owner(self._process, "this AsyncClient")
+        if self._session.loop is not asyncio.get_running_loop() and not self._watches.closed:
+            raise RuntimeError("the AsyncClient was started on another event loop; make one for each loop, or use Client")
 
     def _current_session(self) -> Session:
-        if self._session is None or self._watches.closed:
+        self._check_usable()
+        if self._watches.closed or (self._session is None and not self._opens_on_demand):
             raise errors.ConnectionClosedError("the client is not started, or is closed; use it in a with statement, or call start()")
-        return self._open_session() if self._session.state is State.EXPIRED else self._session
+        return self._open_session() if self._session is None or self._session.state is State.EXPIRED else self._session
 
     def _submit(self, request: pb.Request, write: bool) -> asyncio.Future[pb.Reply]:
         return self._current_session().submit(request, write, self._request_timeout)
 
+    async def _submit_creates(self, request: pb.Request) -> pb.Reply:
+        return await submit_write(self._current_session(), request, self._request_timeout)
+
     async def _write(self, request: pb.Request, subject: str) -> pb.Reply:
-        reply = await self._submit(request, True)
+        reply = await (self._submit_creates(request) if request.HasField("create") else self._submit(request, True))
         if reply.error:
             raise errors.error_of(reply, subject)
         return reply

@@ -83,6 +83,10 @@ class EventsLostError(SynodError):
     """the servers no longer hold the events after the cursor; start a new watch, and then read the znodes again"""
 
 
+class WatchRefusedError(SynodError):
+    """every server refuses it; close other watches, or wait and iterate again"""
+
+
 class LockTimeout(SynodError):
     """the lock was not granted in time"""
 

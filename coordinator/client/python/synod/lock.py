@@ -3,12 +3,14 @@ import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Iterable
 
-from . import errors
+from . import errors, process
+from .callbacks import Callback
 from .operations import Create, Delete
 from .session import Session, State
 from .v1 import coordination_pb2 as pb
 
 LOCK_PREFIX, CANDIDATE_PREFIX = "lock-", "candidate-"
+_CANCELLED_RELEASE_SECONDS = 1.0
 
 
 def in_order(names: Iterable[str], prefix: str) -> list[str]:
@@ -23,14 +25,15 @@ class AsyncLock:
     """
 
     def __init__(self, session: Callable[[], Session], ensure_parent: Callable[[], Awaitable[None]], parent: str, prefix: str,
-                 value: bytes, timeout: float | None, on_loss: Callable[[], object] | None) -> None:
+                 value: bytes, timeout: float | None, request_timeout: float, on_loss: Callable[[], object] | None) -> None:
         self.token = 0  # of the latest grant: greater than that of every earlier grant, to any client
         self.lost = asyncio.Event()  # set when a grant ends without release()
         self._current_session = session
         self._ensure_parent = ensure_parent
         self._parent, self._prefix, self._value = parent, prefix, value
-        self._timeout = timeout
-        self._on_loss = on_loss
+        self._timeout, self._request_timeout = timeout, request_timeout
+        self._on_loss = Callback(on_loss)
+        self._process = process.current  # of the latest acquire()
         self._acquiring = False
         self._place: _Place | None = None
         self._guard: asyncio.Task[None] | None = None
@@ -39,18 +42,22 @@ class AsyncLock:
     def held(self) -> bool:
         """Reads the clock, so it is right in a process that has just woken from a pause. Any thread."""
         place = self._place
-        return place is not None and place.session.holds() and place.granted
+        return self._process is process.current and place is not None and place.session.holds() and place.granted
 
     async def acquire(self) -> int:
         """Waits for the lock, also through outages and the expiry of the session, and returns the fencing token."""
+        if self._acquiring or self._place is not None:
+            process.check_owner(self._process, f"the lock {self._parent!r}")
+        self._process = process.current
         if self.lost.is_set():
-            await self.release()
+            self._leave()
         if self._acquiring or self._place is not None:
             raise RuntimeError(f"{self._parent!r} is already held or awaited through this object; release it, or make another")
         self.lost.clear()
         self._acquiring = True
+        limit = self._request_timeout if self._timeout == 0 else self._timeout
         try:
-            async with asyncio.timeout(self._timeout or None):
+            async with asyncio.timeout(limit):
                 while not await self._queue_once():
                     pass
         except TimeoutError:
@@ -60,32 +67,40 @@ class AsyncLock:
         return self.token
 
     async def release(self) -> None:
-        """Does not wait: the znode is deleted before any later request of the client. Does nothing before the lock is granted."""
-        if self._acquiring:
-            return
-        if self._place is not None and self._place.granted and not self.held:
-            self._lose(self._place)
-        if self._guard is not None:
-            self._guard.cancel()
-        if self._place is not None:
-            self._place.leave()
-        self._place = self._guard = None
+        """Returns when the lock is free. Does nothing before the lock is granted.
 
-    async def _release_and_wait(self, release: Awaitable[None]) -> None:
-        """For blocking programs, which expect the lock to be free afterwards."""
-        place = self._place
-        await release
-        if place is not None:
-            await place.wait_for_deletion()
+        Without a server it returns when the session is LOST, or after request_timeout. The client goes on sending the deletion.
+        """
+        await self._release(self._request_timeout)
 
     async def __aenter__(self) -> "AsyncLock":
         await self.acquire()
         return self
 
     async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await self.release()
+        cancelled = kind is not None and issubclass(kind, asyncio.CancelledError)
+        await self._release(min(_CANCELLED_RELEASE_SECONDS, self._request_timeout) if cancelled else self._request_timeout)
         if kind is None and self.lost.is_set():
             raise errors.LockLostError(f"{self._parent!r} with token {self.token}: {errors.LockLostError.__doc__}")
+
+    async def _release(self, timeout: float) -> None:
+        if self._process is not process.current or (place := self._leave()) is None:
+            return
+        reply = None if place.deleted is None else await place.session.outcome(place.deleted, timeout)
+        await self._on_loss.finish()
+        if reply is not None and reply.error not in (pb.OK, pb.NO_NODE):
+            raise errors.error_of(reply, place.path)
+
+    def _leave(self) -> "_Place | None":
+        if self._acquiring or (place := self._place) is None:
+            return None
+        if place.granted and not self.held:
+            self._lose(place)
+        if self._guard is not None:
+            self._guard.cancel()
+        place.leave()
+        self._place = self._guard = None
+        return place
 
     async def _queue_once(self) -> bool:
         place = self._place = _Place(self._current_session(), self._parent, self._prefix)
@@ -115,8 +130,7 @@ class AsyncLock:
         if place.granted:
             place.leave()
             self.lost.set()
-            if self._on_loss is not None:
-                asyncio.get_running_loop().call_soon(self._on_loss)
+            self._on_loss()
 
 
 class _Place:
@@ -128,9 +142,9 @@ class _Place:
         self.granted = False
         self.changed = asyncio.Event()
         self.on_lost: Callable[[], None] = lambda: None
+        self.deleted: asyncio.Future[pb.Reply] | None = None
         self._parent, self._prefix = parent, prefix
         self._left = False
-        self._deleted: asyncio.Future[pb.Reply] | None = None
         session.listeners.append(self._on_state)
 
     async def join(self, value: bytes) -> int | None:
@@ -171,22 +185,6 @@ class _Place:
             self.session.forget(self.changed.set)
             self._delete()
 
-    async def wait_for_deletion(self) -> None:
-        """Returns early if the connection is lost; the deletion is then sent on the next one."""
-        if self._deleted is None or self.session.state is not State.CONNECTED:
-            return
-        over = asyncio.Event()
-
-        def end(_: object) -> None:
-            over.set()
-
-        self._deleted.add_done_callback(end)
-        self.session.listeners.append(end)
-        try:
-            await over.wait()
-        finally:
-            self.session.listeners.remove(end)
-
     def _child(self, name: str) -> str:
         return f"{self._parent.removesuffix('/')}/{name}"
 
@@ -207,7 +205,5 @@ class _Place:
                 self._delete()
 
     def _delete(self) -> None:
-        if self.path:
-            with contextlib.suppress(errors.SynodError):  # the znode has ended with its session
-                self._deleted = self.session.submit(pb.Request(delete=Delete(self.path).message(self.path)), True)
-                self._deleted.add_done_callback(asyncio.Future.exception)
+        if self.path and not self.session.ended:  # otherwise the znode has ended with its session
+            self.deleted = self.session.submit_unattended(pb.Request(delete=Delete(self.path).message(self.path)))

@@ -37,7 +37,10 @@ def _acl(entries: Sequence[ACL] | None) -> pb.Acl | None:
 
 @dataclass(frozen=True)
 class Create:
-    """`ttl` is in seconds. If the znode exists, "keep" succeeds without a change, and "set" replaces its data."""
+    """`ttl` is in seconds. If the znode exists, "keep" succeeds without a change, and "set" replaces its data.
+
+    With `ephemeral`, both accept only a znode of the same session.
+    """
 
     path: str
     value: bytes | None = b""

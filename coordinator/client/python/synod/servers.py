@@ -1,26 +1,21 @@
 """The connect string, and how to reach its servers."""
 import asyncio
-import contextlib
+import logging
 import os
 import random
 import ssl
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 import grpc
 
+from . import process
+from .link import ChannelOptions, Link
 from .names import Host
 from .v1 import coordination_pb2 as pb
 
-_CHANNEL_OPTIONS = [
-    ("grpc.max_receive_message_length", -1),  # the server limits its replies
-    ("grpc.enable_http_proxy", 0),
-    ("grpc.enable_retries", 0),
-    ("grpc.use_local_subchannel_pool", 1),  # a new channel makes a new connection
-    ("grpc.initial_reconnect_backoff_ms", 100),
-    ("grpc.max_reconnect_backoff_ms", 1000),
-]
+_log = logging.getLogger("synod")
 
 
 @dataclass(frozen=True)
@@ -53,27 +48,6 @@ def _read_pem(path: str | os.PathLike[str] | None, label: str) -> bytes | None:
     return text
 
 
-@contextlib.contextmanager
-def true_cancellation() -> Iterator[None]:
-    """Inside it, CancelledError means that the task was cancelled, and always does.
-
-    grpc.aio also raises it when a call was cancelled. If the call has just ended, it raises another error in its place, or none.
-    """
-    task = asyncio.current_task()
-    assert task is not None
-    before = task.cancelling()
-    try:
-        yield
-    except asyncio.CancelledError:
-        if task.cancelling() == before:
-            raise ConnectionError("the stream was cancelled") from None
-    except Exception:
-        if task.cancelling() == before:
-            raise
-    if task.cancelling() > before:
-        raise asyncio.CancelledError
-
-
 class Servers:
     """The addresses and the chroot of "host:port,host:port/chroot", with the client's credentials."""
 
@@ -88,20 +62,25 @@ class Servers:
                             for scheme, secret in auth_data]
         self._tls = tls
         self._tls_credentials = None if tls is None else tls.load()
+        self._tls_failure = ""
 
-    async def look_up(self, address: str) -> None:
-        """To be awaited just before `channel`. Raises ConnectionError."""
+    async def connect(self, address: str) -> Link:
+        """Raises ConnectionError."""
         await self._hosts[address].look_up()
+        async with process.between_forks():
+            return Link(lambda options: self._channel(address, options))
 
-    def channel(self, address: str) -> grpc.aio.Channel:
+    def _channel(self, address: str, options: ChannelOptions) -> grpc.aio.Channel:
         target = self._hosts[address].next_target()
-        options = [*_CHANNEL_OPTIONS, ("grpc.default_authority", address)]  # the name that the certificate must have
+        options = [*options, ("grpc.default_authority", address)]  # the name that the certificate must have
         if self._tls is None:
             return grpc.aio.insecure_channel(target, options)
         try:
-            self._tls_credentials = self._tls.load()
-        except (OSError, ValueError):
-            pass  # the files are being replaced; the old ones stay in use
+            self._tls_credentials, self._tls_failure = self._tls.load(), ""
+        except (OSError, ValueError) as error:  # the files may be in the middle of a renewal
+            if str(error) != self._tls_failure:
+                _log.warning("cannot read the TLS files again, so the earlier ones stay in use: %s", error)
+            self._tls_failure = str(error)
         return grpc.aio.secure_channel(target, self._tls_credentials, options)
 
     def add_chroot(self, path: str) -> str:
