@@ -2,6 +2,8 @@
 set(package_options INPUTS README.md CMakeLists.txt proto scripts/cluster.sh scripts/python_package.sh scripts/packages.sh
   tests/interop/fetch_clients.py)
 set(faults_options PROGRAMS peer_routes)
+set(programs_options INPUTS tests/interop/fetch_clients.py SHARE SYNOD_PYTHON_FORKS=5)
+set(newest_options INPUTS tests/interop/fetch_clients.py PROGRAMS peer_routes SHARE SYNOD_PYTHON_NEWEST=links:large_reply)
 set(with_brokers names)
 set(names_options LABELS root INPUTS tests/security/pki.py)
 synod_script_folder(COST 30 INPUTS coordinator/client/python)

@@ -1,4 +1,5 @@
 """Every operation of the Python client, against a real ensemble."""
+# ruff: noqa: F811
 import asyncio
 import contextlib
 import os
@@ -13,7 +14,7 @@ from grpc.aio._call import StreamStreamCall
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.pytest_suite import run_pytest
-from tests.python.support import running_site, site  # noqa: F401
+from tests.python.support import root, running_site, site  # noqa: F401
 from tests.security.cli_support import start_tls_ensemble
 from tests.security.pki import Authority
 
@@ -26,11 +27,6 @@ def ensemble(request, tmp_path_factory):
     for running in running_site(request, tmp_path_factory, 23000):
         running.start_ensemble(settings={"extendedTypesEnabled": "true", "watchWindowMb": 1})
         yield running
-
-
-@pytest.fixture
-def root(request):
-    return f"/{request.node.name}"
 
 
 @pytest.fixture
@@ -146,7 +142,7 @@ def test_credentials_open_what_an_acl_protects(client, ensemble, root):
         synod.Client(ensemble.connect_string(), auth_data=[("unknown", "x")]).start()
 
 
-def test_mutual_tls(site):  # noqa: F811
+def test_mutual_tls(site):
     authority = Authority(site.path)
     start_tls_ensemble(site, authority.issue("server").pem, authority.cert)
     alice = authority.issue("alice", hosts=())
@@ -273,7 +269,7 @@ def test_release_leaves_a_pending_acquire_in_its_place(client, ensemble, root):
     assert asyncio.run(main()) == (True, ["lock-0000000001"])
 
 
-def test_a_blocking_release_waits_for_the_server(site):  # noqa: F811
+def test_a_blocking_release_waits_for_the_server(site):
     (server,) = site.start_ensemble(size=1)
     states = []
     with synod.Client(site.connect_string(), on_state=states.append) as client:
