@@ -3,6 +3,7 @@
 #include <istream>
 #include <ostream>
 
+#include "absl/strings/ascii.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"
@@ -74,6 +75,8 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
       UsageError("--auth-file " + shown + ": " + std::string(credential.status().message()));
       return false;
     }
+    if (absl::StripAsciiWhitespace(credential->credential).size() != credential->credential.size())
+      Notice("--auth-file: the white space at the start or end of the line is part of the credential");
     out->push_back(*std::move(credential));
   }
   return true;

@@ -121,11 +121,24 @@ def schemas_as_registries_return_them_are_read(state):
         union + b"\x08\x0a\0\x1b\xe2\x80\xae": '"\\u0000\\u001b\u202e"',
         prefix("spaced", "{}", schemaType="JSON") + b'{ "a b": "\\" ",\n "n": 1' + b"0" * 30 + b" }":
             '{"a b":"\\" ","n":1' + "0" * 30 + "}",
+        prefix("escaped", "{}", schemaType="JSON") + rb'["Zo\u00eb \ud83d\ude00\/\\u0041\u0022"]': r'["Zoë 😀/\\u0041\""]',
         b"no schema": "no schema",
     }
     write(state, "forms", *cases)
     equal(consume(state, "forms").stdout.splitlines(), list(cases.values()))
     check("\\u202e" in consume(state, "forms", "--json").stdout, "JSON lines are safe on a terminal")
+
+
+def a_search_names_what_it_could_not_decode(state):
+    create(state, "numbered")
+    value = state.registry.prefix("long", '"long"')
+    produce(state, "numbered", [{"key": (n << 24).to_bytes(8, "big"), "value": b"x"} for n in range(900, 960)]
+            + [{"value": value + zigzag(4711)}, {"value": value}])
+    found = consume(state, "numbered", "--value", "4711")
+    equal((found.stdout, "1 record with a schema ID could be searched only as bytes" in found.stderr), ("4711\n", True))
+    search = "avro", "--value", SEARCHES["avro"], "--group", "searcher"
+    check("401" in consume(state, *search, registry=state.registry.url, code=3).stderr, "a missing login")
+    equal(consume(state, *search).stdout.splitlines(), WRITTEN["avro"][:1])
 
 
 def no_record_harms_the_server_or_the_next_record(state):
@@ -206,4 +219,4 @@ if __name__ == "__main__":
     sys.exit(main("console-schemas", (setup, [
         consume_prints_and_searches_json, chromium_shows_and_finds_json, schemas_as_registries_return_them_are_read,
         no_record_harms_the_server_or_the_next_record, the_decoder_is_confined_and_replaced, a_failing_registry_leaves_the_bytes_and_the_id,
-        a_registry_may_need_tls_with_a_client_certificate])))
+        a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode])))

@@ -70,6 +70,9 @@ def records_are_deleted_only_on_request(state):
     has(state.synod("topic", "delete-records", "old", "--before", 2).stderr, "dry run")
     has(state.synod("topic", "delete-records", "old", "--before", 1797669000, "--execute", code=1).stderr, "past the end")
     has(state.synod("topic", "delete-records", "old:1", "--before", 1, "--execute", code=1).stderr, "no partition 1")
+    for slip, cause in ("-2", "add a unit"), ("2999-12-01", "in the future"):
+        has(state.synod("topic", "delete-records", "old", f"--before={slip}", "--execute", code=2).stderr, cause)
+    has(state.synod("group", "reset-offsets", "nope", "--topic", "old", "--to-earliest").stderr, "is a new group")
     state.synod("topic", "delete-records", "old", "--before", "-1h", "--execute")
     equal(records(state, "old"), list("abcde"))
     done = json.loads(state.synod("--json", "topic", "delete-records", "old:0", "--before", 2, "--execute").stdout)
@@ -84,6 +87,8 @@ def settings_have_units_and_names_are_checked(state):
           {"retention.bytes": str(2 << 40), "retention.ms": "129600000"})
     has(state.synod("topic", "describe", "units").stdout, "129600000 (1d12h)")
     has(state.synod("topic", "alter", "units", "-c", "retention.ms=2592000").stderr, "is 43m12s")
+    has(state.synod("topic", "alter", "units", "-c", "retention.ms=7").stderr, "for days, write 7d")
+    has(state.synod("user", "quota", "alcie", "--produce", 5).stderr, "5 B/s\nsynod: alcie is not a SCRAM user")
     for wrong in "retention.ms=1M", "retention.ms=500us", "retention.bytes=1GB", "retention.bytes=7d":
         has(state.synod("topic", "alter", "units", "-c", wrong, code=2).stderr, wrong)
     has(state.synod("topic", "alter", "units", "--remove-config", "retention.sm", code=1).stderr, "no such config")
@@ -190,6 +195,9 @@ def the_console_changes_topics_groups_and_brokers(state):
     for method, path in (("DELETE", "/topic"), ("DELETE", "/group"), ("DELETE", "/topic/records"), ("DELETE", "/transaction"),
                          ("POST", "/topic/partitions"), ("POST", "/topic/election"), ("POST", "/broker/settings")):
         state.api.fails(401, "Unauthenticated", method, path, name="made")
+    create(state, "named")
+    state.admin.fails(400, "BadArguments", "POST", "/topic/settings", json.dumps({"retention.mss": None}), name="named")
+    state.admin.fails(400, "BadArguments", "POST", "/broker/settings", json.dumps({"log.retention.mss": None}))
 
 
 @checked

@@ -76,18 +76,15 @@ void WarnOfResult(Environment& env, const char* name, const std::string& message
   if (env.settings.json) env.io.err << JsonText({{"warning", name}, {"message", message}}) << std::endl;
 }
 
-// Replaces `field` with JSON if it names a schema and can be decoded.
-std::optional<Record::Schema> DecodeField(schemas::RecordDecoder& decoder, const Record& record,
-                                          std::string_view header, client::Data* field) {
+std::optional<schemas::Framed> FramingOfField(const Record& record, bool is_key) {
   std::string prefix;
   for (const auto& [name, value] : record.headers) {
-    if (name == header) prefix = value.value_or("");
+    if (name == (is_key ? schemas::kKeySchemaHeader : schemas::kValueSchemaHeader)) prefix = value.value_or("");
   }
-  const auto framed = field->has_value() ? schemas::ParseFraming(prefix, **field) : std::nullopt;
-  if (!framed.has_value()) return std::nullopt;
-  absl::StatusOr<std::string> json = decoder.ToJson(*framed);
-  if (json.ok()) *field = *json;
-  return Record::Schema{framed->schema_id, std::string(json.status().message())};
+  const client::Data& field = is_key ? record.key : record.value;
+  auto framed = field.has_value() ? schemas::ParseFraming(prefix, *field) : std::nullopt;
+  if (framed.has_value()) framed->is_key = is_key;
+  return framed;
 }
 
 // Prints what the partitions given to the client bring.
@@ -117,6 +114,12 @@ class Reader {
       }
     }
     Flush();
+    // Without a registry, other binary data can look like a schema ID.
+    if (unsearched_ > 0 && (decoder_ != nullptr || seen_ == 0)) {
+      WarnOfResult(env_, "NotSearched",
+                   absl::StrCat(Counted(unsearched_, "record"), " with a schema ID could be searched only as bytes",
+                                decoder_ != nullptr ? "" : "; add --schema-registry to search them as JSON"));
+    }
     return code.value_or(kExitOk);
   }
 
@@ -136,12 +139,18 @@ class Reader {
       return std::nullopt;
     }
     Record record = ToRecord(message);
-    if (decoder_ != nullptr) Decode(&record);
+    const absl::Status searchable = Decode(&record);
+    const bool matches = o_.filter.empty() || RecordMatches(matcher_, record);
+    if (!matches && absl::IsUnavailable(searchable) && !o_.group.empty()) {
+      return env_.Fail(absl::UnavailableError(
+          absl::StrCat(searchable.message(), "; stopped, so that the group skips no record that may match")));
+    }
+    unsearched_ += !matches && !searchable.ok() ? 1 : 0;
     const TopicPartition partition{record.topic, record.partition};
     read_[partition] = record.offset + 1;
     at_end_.erase(partition);
     told_ = false;
-    if (!o_.filter.empty() && !RecordMatches(matcher_, record)) return std::nullopt;
+    if (!matches) return std::nullopt;
     if (env_.settings.json) {
       env_.io.out << RecordJson(record) << "\n";
     } else if (o_.format.has_value()) {
@@ -149,22 +158,30 @@ class Reader {
     } else {
       env_.io.out << env_.Shown(RecordText(record, o_.key_separator), "\n\t") << "\n";
     }
-    return o_.count > 0 && ++seen_ == o_.count ? std::optional(kExitOk) : std::nullopt;
+    return ++seen_ == o_.count ? std::optional(kExitOk) : std::nullopt;
   }
 
-  void Decode(Record* record) {
-    record->key_schema = DecodeField(*decoder_, *record, schemas::kKeySchemaHeader, &record->key);
-    record->value_schema = DecodeField(*decoder_, *record, schemas::kValueSchemaHeader, &record->value);
-    constexpr size_t kMaxWarnings = 20;
-    for (const auto* const schema : {&record->key_schema, &record->value_schema}) {
-      if (!schema->has_value() || (*schema)->error.empty() || undecoded_schemas_.size() == kMaxWarnings ||
-          !undecoded_schemas_.insert((*schema)->id).second)
-        continue;
+  // Replaces keys and values that name a schema with JSON. Returns why one that the filter searches stays bytes.
+  absl::Status Decode(Record* record) {
+    constexpr size_t kMaxWarnings = 10;  // for keys, and for values
+    absl::Status searchable;
+    for (const bool is_key : {true, false}) {
+      const bool searched = (is_key ? o_.filter.key : o_.filter.value).has_value();
+      const auto framed = searched || decoder_ != nullptr ? FramingOfField(*record, is_key) : std::nullopt;
+      if (!framed.has_value()) continue;
+      const auto json = decoder_ != nullptr ? decoder_->ToJson(*framed) : absl::NotFoundError("no schema registry");
+      if (searched) searchable.Update(json.status());
+      if (decoder_ == nullptr) continue;
+      (is_key ? record->key_schema : record->value_schema) = {framed->schema_id, std::string(json.status().message())};
+      if (json.ok()) (is_key ? record->key : record->value) = *json;
+      std::set<std::string>& reported = is_key ? undecoded_keys_ : undecoded_values_;
+      if (json.ok() || reported.size() == kMaxWarnings || !reported.insert(framed->schema_id).second) continue;
       WarnOfResult(env_, "NotDecoded",
-                   absl::StrCat("the ", schema == &record->key_schema ? "key" : "value", " at offset ", record->offset,
-                                " of partition ", record->partition, " names schema ", (*schema)->id,
-                                ", but stays bytes, as may later ones: ", (*schema)->error));
+                   absl::StrCat("the ", is_key ? "key" : "value", " at offset ", record->offset, " of partition ",
+                                record->partition, " names schema ", framed->schema_id,
+                                ", but stays bytes, as may later ones: ", json.status().message()));
     }
+    return searchable;
   }
 
   bool AllAtEnd() const {
@@ -200,11 +217,11 @@ class Reader {
   const ConsumeOptions& o_;
   KafkaClient& client_;
   schemas::RecordDecoder* const decoder_;
-  std::set<std::string> undecoded_schemas_;  // that were reported
+  std::set<std::string> undecoded_keys_, undecoded_values_;  // the schema IDs that were reported
   kafka::RecordMatcher matcher_{o_.filter};
   Offsets read_;  // printed or filtered out since the last flush: the next offset of each
   Offsets at_end_;
-  int64_t seen_ = 0;
+  int64_t seen_ = 0, unsearched_ = 0;
   bool told_ = false;
 };
 

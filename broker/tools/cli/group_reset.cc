@@ -107,6 +107,7 @@ int Reset(Environment& env, const ResetOptions& o) {
     if (!done.ok()) return FailChange(env, done);
   }
   PrintPlan(env, o, *committed, plan);
+  if (committed->empty()) env.Notice(o.group + " is a new group; `synod group list` lists the existing ones");
   if (!o.execute) env.Notice("dry run: nothing was changed; add --execute to reset the offsets");
   return kExitOk;
 }

@@ -99,6 +99,10 @@ int SendDeletion(Environment& env, BrokerConnections& brokers, const std::vector
 int DeleteOldRecords(Environment& env, const PartitionOptions& o) {
   const auto before = ParseLogPosition(o.before, absl::Now());
   if (!before.ok()) return env.UsageError(absl::StrCat("--before: ", before.status().message()));
+  if (before->kind == LogPosition::Kind::kLast)
+    return env.UsageError("--before " + o.before + " is not an offset; for an age, add a unit, as in -7d or -12h");
+  if (before->kind == LogPosition::Kind::kTime && before->value > absl::ToUnixMillis(absl::Now()))
+    return env.UsageError("--before " + o.before + " is in the future; to delete all records, use --before end");
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
   const auto partitions = NamedPartitions(*access.brokers, o.topics);

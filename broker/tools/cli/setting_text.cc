@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
@@ -78,7 +79,13 @@ std::vector<std::string> BareNumbersExplained(const std::vector<std::string>& te
   std::vector<std::string> lines;
   for (const std::string& text : texts) {
     const size_t equals = text.find('=');
-    const std::string meaning = WithUnit(text.substr(0, equals), text.substr(equals + 1));
+    const std::string name = text.substr(0, equals), value = text.substr(equals + 1);
+    std::string meaning = WithUnit(name, value);
+    int32_t number = 0;
+    if (meaning.empty() && absl::StrContains(name, "retention.") && absl::SimpleAtoi(value, &number) && number > 0) {
+      if (IsInMilliseconds(name)) meaning = absl::StrCat(number, "ms; for days, write ", number, "d");
+      if (IsInBytes(name)) meaning = absl::StrCat(number, " B; for gibibytes, write ", number, "G");
+    }
     if (!meaning.empty()) lines.push_back(absl::StrCat(text, " is ", meaning));
   }
   return lines;

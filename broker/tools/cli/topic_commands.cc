@@ -205,6 +205,8 @@ int Delete(Environment& env, const TopicOptions& o) {
 int AlterReplicationFactor(Environment& env, const TopicOptions& o) {
   MoveArguments move = o.move;
   move.topics = {o.name};
+  if (move.replication_factor == 1 && !move.cancel)
+    env.Notice("with one replica, the loss of one disk loses records of " + o.name);
   return MoveReplicas(env, move);
 }
 

@@ -218,7 +218,9 @@ int SetOrListClientQuotas(Environment& env, const UserArguments& a) {
   }
   if (entity.user.empty() && entity.client.empty())
     return env.UsageError("say whose quota it is: NAME, --default-user, --client-id or --default-client-id");
+  EntitySettings before, after;
   const int code = EditEntity(env, entity, [&](EntitySettings* settings) -> int {
+    before = *settings;
     for (const auto& [key, text] : a.rates) {
       settings->erase(key);
       if (text == "none") continue;
@@ -227,9 +229,17 @@ int SetOrListClientQuotas(Environment& env, const UserArguments& a) {
         return env.UsageError(text + " is not a rate; give bytes per second, such as 1000000, 512K or 50M, or none");
       (*settings)[key] = absl::StrCat(rate);
     }
+    after = *settings;
     return kExitOk;
   });
   if (code != kExitOk) return code;
+  if (after == before) env.Notice("the quota was already as given");
+  for (const auto& [key, text] : a.rates) {
+    const auto rate = static_cast<uint64_t>(ParseByteRate(text).value_or(0));
+    if (rate > 0) env.Notice(absl::StrCat(key, " is ", HumanBytes(rate), "/s"));
+  }
+  if (a.name.has_value() && entity.client.empty() && before.empty())
+    env.Notice(*a.name + " is not a SCRAM user; unless it logs in another way, check the name with `synod user list`");
   return ReportUserChange(env, "changed", entity.Path(), "Changed the quota of " + entity.Path() + ".");
 }
 

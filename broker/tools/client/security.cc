@@ -116,6 +116,8 @@ absl::Status ReadSecurityFile(const std::string& path, KafkaSecurity* out) {
     return absl::InvalidArgumentError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
   if (!file.Find("security.protocol") && (file.HasKeyWithPrefix("ssl.") || file.HasKeyWithPrefix("sasl.")))
     out->warning = "security.protocol is not set, so the ssl.* and sasl.* settings have no effect";
+  if (!file.Find("security.protocol") && out->warning.empty() && file.HasKeyWithPrefix("secur"))
+    out->warning = "security.protocol is not set, so the connection is not encrypted; check the spelling of that key";
   out->properties["security.protocol"] = out->protocol;
   if (tls) SYNOD_RETURN_IF_ERROR(ReadKafkaTls(file, out));
   return sasl ? ReadKafkaSasl(file, out) : absl::OkStatus();

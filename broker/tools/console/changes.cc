@@ -106,6 +106,23 @@ absl::StatusOr<kafka::Transaction> FindTransaction(Cluster& cluster, const Metad
   return std::move(found.transactions[0]);
 }
 
+// The brokers accept the removal of any name.
+absl::Status CheckRemovals(Cluster& cluster, const Metadata& metadata, int32_t id, kafka::ConfigResource type,
+                           const std::string& name, const SettingChanges& changes) {
+  if (std::ranges::all_of(changes, [](const auto& change) { return change.second.has_value(); }) ||
+      !metadata.brokers.contains(id))
+    return absl::OkStatus();
+  const Query<kafka::DescribedSettings> describe = [type, name](auto& to) {
+    return kafka::DescribeSettings(to, type, name);
+  };
+  SYNOD_ASSIGN_OR_RETURN(const auto known, cluster.links().Submit(metadata.brokers.at(id).address, describe).Take());
+  for (const auto& [key, value] : changes) {
+    if (!value && known.outcome.error_code == 0 && !known.settings.contains(key))
+      return absl::InvalidArgumentError("cannot remove " + Printable(key) + ": no such config is set; check the name");
+  }
+  return absl::OkStatus();
+}
+
 // MurmurHash2, with Kafka's seed.
 uint32_t KeyHash(std::string_view key) {
   constexpr uint32_t kSeed = 0x9747b28c, kFactor = 0x5bd1e995;
@@ -139,6 +156,8 @@ absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t part
 
 absl::Status AlterTopicSettings(Cluster& cluster, const std::string& name, const SettingChanges& settings) {
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
+  SYNOD_RETURN_IF_ERROR(CheckRemovals(cluster, *found.metadata, found.metadata->controller,
+                                      kafka::ConfigResource::kTopic, name, settings));
   return SendToController(cluster, *found.metadata, [name, settings](auto& to) {
     return kafka::AlterSettings(to, kafka::ConfigResource::kTopic, name, settings);
   });
@@ -232,7 +251,10 @@ absl::Status AbortTransaction(Cluster& cluster, const std::string& id, int64_t s
 
 absl::Status AlterBrokerSettings(Cluster& cluster, std::optional<int32_t> id, const SettingChanges& settings) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
-  return SendToBroker(cluster, *metadata, id.value_or(metadata->controller), [id, settings](auto& to) {
+  const int32_t asked = id.value_or(metadata->controller);
+  SYNOD_RETURN_IF_ERROR(
+      CheckRemovals(cluster, *metadata, asked, kafka::ConfigResource::kBroker, absl::StrCat(asked), settings));
+  return SendToBroker(cluster, *metadata, asked, [id, settings](auto& to) {
     return kafka::AlterSettings(to, kafka::ConfigResource::kBroker, id ? absl::StrCat(*id) : "", settings);
   });
 }

@@ -54,7 +54,9 @@ std::optional<schemas::Framed> FramingOf(const Record& record, size_t field, std
         header.name == (field == kafka::kKeyField ? schemas::kKeySchemaHeader : schemas::kValueSchemaHeader))
       prefix = header.value->bytes;
   }
-  return schemas::ParseFraming(prefix, bytes);
+  std::optional<schemas::Framed> framed = schemas::ParseFraming(prefix, bytes);
+  if (framed) framed->is_key = field == kafka::kKeyField;
+  return framed;
 }
 
 Json RecordList(const std::vector<Record>& records, schemas::RecordDecoder* decoder) {

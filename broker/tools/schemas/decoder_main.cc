@@ -58,9 +58,9 @@ absl::StatusOr<std::string> Answer(const Fields& request, std::map<std::string, 
   }
   const absl::StatusOr<ToJson>& to_json = (*compiled)[request[0]];
   SYNOD_RETURN_IF_ERROR(to_json.status());
-  SYNOD_ASSIGN_OR_RETURN(std::string json, (*to_json)(request[1]));
+  SYNOD_ASSIGN_OR_RETURN(const std::string json, (*to_json)(request[1]));
   if (json.size() > kMaxJsonBytes) return absl::InvalidArgumentError("its JSON would be larger than 16 MiB");
-  return json;
+  return WithPlainCharacters(json);
 }
 
 }  // namespace

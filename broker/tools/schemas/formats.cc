@@ -28,6 +28,22 @@ absl::StatusOr<std::string> CompactJson(std::string_view payload) {
 
 }  // namespace
 
+std::string WithPlainCharacters(std::string_view json) {
+  std::string plain;
+  for (size_t open = json.find('"'); open != std::string_view::npos; open = json.find('"')) {
+    size_t close = open + 1;
+    while (close < json.size() && json[close] != '"') close += json[close] == '\\' ? 2 : 1;
+    const std::string_view quoted = json.substr(open, close + 1 - open);
+    const auto text = quoted.find('\\') == std::string_view::npos
+                          ? nlohmann::json()
+                          : nlohmann::json::parse(quoted, nullptr, /*allow_exceptions=*/false);
+    plain += json.substr(0, open);
+    plain += text.is_string() ? text.dump() : std::string(quoted);
+    json.remove_prefix(open + quoted.size());
+  }
+  return plain += json;
+}
+
 absl::StatusOr<ToJson> CompileSchema(const Schema& schema) {
   if (schema.type == "AVRO") return CompileAvro(schema.texts);
   if (schema.type == "PROTOBUF") return CompileProtobuf(schema.texts);

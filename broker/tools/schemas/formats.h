@@ -32,4 +32,7 @@ absl::StatusOr<ToJson> CompileSchema(const Schema& schema);
 absl::StatusOr<ToJson> CompileAvro(const std::vector<SchemaText>& texts);      // avro.cc
 absl::StatusOr<ToJson> CompileProtobuf(const std::vector<SchemaText>& texts);  // protobuf.cc
 
+// Removes the escapes that JSON does not need, so that a search finds the text whichever library wrote it.
+std::string WithPlainCharacters(std::string_view json);
+
 }  // namespace synod::schemas

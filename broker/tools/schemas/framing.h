@@ -13,6 +13,7 @@ inline constexpr std::string_view kKeySchemaHeader = "__key_schema_id", kValueSc
 struct Framed {
   std::string schema_id;  // a decimal number, or a GUID
   std::string payload;
+  bool is_key = false;
 
   bool has_guid() const { return schema_id.find('-') != std::string::npos; }
 };

@@ -18,7 +18,7 @@ namespace synod::schemas {
 namespace {
 
 constexpr size_t kMaxSchemaBytes = 4 << 20, kMaxReferences = 200, kMaxCachedBytes = 16 << 20;
-// Binary data can look like any ID, and must not flood the registry.
+// Binary data can look like any ID, and must not flood the registry. Keys, which are often numbers, count apart.
 constexpr size_t kMaxFailures = 50;
 constexpr absl::Duration kFailureTime = absl::Seconds(10);
 
@@ -67,10 +67,13 @@ absl::StatusOr<const Schema*> Registry::Find(const Framed& framed) {
   if (const auto cached = schemas_.find(id); cached != schemas_.end()) return &cached->second;
   if (client::MonotonicNow() >= forget_failures_at_) {
     failures_.clear();
+    failed_keys_ = 0;
     outage_ = absl::OkStatus();
   }
   if (const auto failed = failures_.find(id); failed != failures_.end()) return failed->second;
   SYNOD_RETURN_IF_ERROR(outage_);
+  if ((framed.is_key ? failed_keys_ : failures_.size() - failed_keys_) >= kMaxFailures)
+    return absl::ResourceExhaustedError("it was not looked up, because many records name unknown schemas");
   deadline_ = client::MonotonicNow() + kRegistryTimeout;
   Schema schema;
   std::set<std::string> names;
@@ -78,8 +81,7 @@ absl::StatusOr<const Schema*> Registry::Find(const Framed& framed) {
   if (!status.ok()) {
     if (failures_.empty() || absl::IsUnavailable(status)) forget_failures_at_ = client::MonotonicNow() + kFailureTime;
     failures_[id] = status;
-    if (failures_.size() == kMaxFailures)
-      outage_ = absl::UnavailableError("it was not looked up, because many records name unknown schemas");
+    failed_keys_ += framed.is_key ? 1 : 0;
     if (absl::IsUnavailable(status)) outage_ = status;
     return status;
   }

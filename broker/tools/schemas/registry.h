@@ -37,6 +37,7 @@ class Registry {
   std::map<std::string, Schema> schemas_;
   size_t cached_bytes_ = 0;
   std::map<std::string, absl::Status> failures_;  // by ID
+  size_t failed_keys_ = 0;                        // of failures_
   absl::Status outage_;                           // applies to every ID that is not cached
   absl::Duration forget_failures_at_;
 };
