@@ -9,7 +9,6 @@ import sys
 import threading
 
 import pytest
-from grpc.aio._call import StreamStreamCall
 
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
@@ -18,6 +17,7 @@ from tests.python.support import root, running_site, site  # noqa: F401
 from tests.security.cli_support import start_tls_ensemble
 from tests.security.pki import Authority
 
+from grpc.aio._call import StreamStreamCall  # isort: skip
 import synod  # isort: skip
 from synod import Check, Compare, Create, Delete, DeleteTree, EventType, SetData, errors  # isort: skip
 
