@@ -85,6 +85,6 @@ synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper c
 # ---- cli: synod ----
 synod_library(stores cli/stores PROFILE light DEPS backup storage_files process LIBS PkgConfig::CURL PkgConfig::EXPAT OpenSSL::Crypto)
 synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
-  DEPS stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls proto
+  DEPS stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls access proto
   LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
 synod_binary(synod cli DEPS broker_tools_cli broker_tools_schemas)

@@ -69,13 +69,15 @@ const std::vector<HeaderGroup>& HeaderGroups() {
       {"CLI11", {"CLI/"}, {"coordinator/cli", "broker/tools/cli", "coordinator/runtime/program"}},
       {"protobuf",
        {"google/protobuf/"},
-       {"coordinator/server/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server"}},
+       {"coordinator/server/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server",
+        "broker/tools/schemas"}},
+      {"Avro and seccomp", {"avro.h", "avro/", "seccomp.h"}, {"broker/tools/schemas"}},
       {"sockets",
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/raft/transport", "coordinator/server/frontdoor/grpc", "coordinator/runtime/http",
         "coordinator/server/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
         "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net",
-        "coordinator/migration/zkobserver", "broker/tools/client", "broker/tools/console"}},
+        "coordinator/migration/zkobserver", "broker/tools/client", "broker/tools/console", "broker/tools/schemas"}},
   };
   return *kGroups;
 }

@@ -169,17 +169,19 @@ class Reader {
       const bool searched = (is_key ? o_.filter.key : o_.filter.value).has_value();
       const auto framed = searched || decoder_ != nullptr ? FramingOfField(*record, is_key) : std::nullopt;
       if (!framed.has_value()) continue;
-      const auto json = decoder_ != nullptr ? decoder_->ToJson(*framed) : absl::NotFoundError("no schema registry");
+      if (decoder_ == nullptr) return absl::NotFoundError("there is no schema registry");
+      const absl::StatusOr<std::string> json = decoder_->ToJson(*framed);
       if (searched) searchable.Update(json.status());
-      if (decoder_ == nullptr) continue;
-      (is_key ? record->key_schema : record->value_schema) = {framed->schema_id, std::string(json.status().message())};
-      if (json.ok()) (is_key ? record->key : record->value) = *json;
+      std::optional<Record::Schema>& schema = is_key ? record->key_schema : record->value_schema;
+      schema = Record::Schema{framed->schema_id, std::string(json.status().message())};
+      client::Data& field = is_key ? record->key : record->value;
+      if (json.ok()) field = *json;
       std::set<std::string>& reported = is_key ? undecoded_keys_ : undecoded_values_;
       if (json.ok() || reported.size() == kMaxWarnings || !reported.insert(framed->schema_id).second) continue;
       WarnOfResult(env_, "NotDecoded",
                    absl::StrCat("the ", is_key ? "key" : "value", " at offset ", record->offset, " of partition ",
                                 record->partition, " names schema ", framed->schema_id,
-                                ", but stays bytes, as may later ones: ", json.status().message()));
+                                ", but stays bytes, as may later ones: ", schema->error));
     }
     return searchable;
   }

@@ -267,7 +267,8 @@ TEST_F(InputTest, LinesThatEndWithCrAloneAreRefusedByName) {
 
 TEST_F(InputTest, ATerminalGetsEscapesAndAScriptGetsTheBytes) {
   const std::string data = "one\x1b[2J\n\ttwo";
-  ASSERT_EQ(Synod({"create", "/a", data, "--acl", "world:anyone:cdrwa,digest:x\ny:hash:r"}), 0) << err_;
+  ASSERT_EQ(Synod({"create", "/a", data, "--acl", "world:anyone:cdrwa,digest:x\ny:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:r"}), 0)
+      << err_;
   std::stringbuf nothing;
   EXPECT_EQ(RunWith({"get", "/a"}, &nothing, true), 0);
   EXPECT_EQ(out_, "one\\x1b[2J\n\ttwo\n");
@@ -276,7 +277,7 @@ TEST_F(InputTest, ATerminalGetsEscapesAndAScriptGetsTheBytes) {
   EXPECT_EQ(RunWith({"get", "/a"}, &nothing, false), 0);
   EXPECT_EQ(out_, data + "\n");
   EXPECT_EQ(RunWith({"acl", "get", "/a"}, &nothing, true), 0);
-  EXPECT_THAT(out_, HasSubstr("digest:x\\ny:hash:r\n"));
+  EXPECT_THAT(out_, HasSubstr("digest:x\\ny:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:r\n"));
   EXPECT_NE(Synod({"get", "/b\x1b[2J"}), 0);
   EXPECT_THAT(err_, AllOf(HasSubstr("/b\\x1b[2J"), Not(HasSubstr("\x1b"))));
 }

@@ -23,12 +23,13 @@ using ::testing::HasSubstr;
 // ---- ACLs ----
 
 TEST(AclText, ReadsZooKeepersForm) {
-  auto acl = ParseAcl("world:anyone:cdrwa,digest:user:h+/=:rw,auth::crwda,ip:10.0.0.0/8:r,ip:fe80::1/64:d");
+  auto acl = ParseAcl(
+      "world:anyone:cdrwa,digest:user:tpUq/4Pn5A64fVZyQ0gOJ8ZWq+Y=:rw,auth::crwda,ip:10.0.0.0/8:r,ip:fe80::1/64:d");
   ASSERT_TRUE(acl.ok()) << acl.status();
   EXPECT_THAT(*acl,
-              ElementsAre(AclEntry{31, "world", "anyone"}, AclEntry{3, "digest", "user:h+/="}, AclEntry{31, "auth", ""},
-                          AclEntry{1, "ip", "10.0.0.0/8"}, AclEntry{8, "ip", "fe80::1/64"}));
-  EXPECT_EQ(AclEntryText((*acl)[1]), "digest:user:h+/=:rw");
+              ElementsAre(AclEntry{31, "world", "anyone"}, AclEntry{3, "digest", "user:tpUq/4Pn5A64fVZyQ0gOJ8ZWq+Y="},
+                          AclEntry{31, "auth", ""}, AclEntry{1, "ip", "10.0.0.0/8"}, AclEntry{8, "ip", "fe80::1/64"}));
+  EXPECT_EQ(AclEntryText((*acl)[1]), "digest:user:tpUq/4Pn5A64fVZyQ0gOJ8ZWq+Y=:rw");
   EXPECT_EQ(AclEntryText((*acl)[2]), "auth::cdrwa");
 }
 

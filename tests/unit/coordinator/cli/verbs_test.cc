@@ -32,10 +32,10 @@ TEST_F(VerbsTest, AclsAreSetAndPrintedAsTyped) {
   ASSERT_EQ(Synod({"create", "-p", "/a/b"}), 0);
   EXPECT_EQ(Synod({"acl", "get", "/a"}), 0);
   EXPECT_EQ(out_, "world:anyone:cdrwa\n");
-  EXPECT_EQ(Synod({"acl", "set", "/a", "world:anyone:r,digest:u:h=:cdrwa"}), 0);
+  EXPECT_EQ(Synod({"acl", "set", "/a", "world:anyone:r,digest:u:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:cdrwa"}), 0);
   EXPECT_EQ(out_, "Set the ACL of /a, version 1\n");
   EXPECT_EQ(Synod({"acl", "get", "/a"}), 0);
-  EXPECT_EQ(out_, "world:anyone:r\ndigest:u:h=:cdrwa\n");
+  EXPECT_EQ(out_, "world:anyone:r\ndigest:u:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:cdrwa\n");
   EXPECT_EQ(Synod({"acl", "set", "/a", "world:anyone:r", "-v", "7"}), 1);
   EXPECT_THAT(err_, HasSubstr("BadVersion"));
   EXPECT_EQ(Synod({"acl", "set", "-R", "/a", "world:anyone:cdrwa"}), 0);
@@ -246,7 +246,9 @@ TEST_F(VerbsTest, AnImportGivesBackWhatWasExported) {
   const std::string bytes("\x00\xff\n", 3);
   ASSERT_EQ(Synod({"create", "/app"}), 0);
   ASSERT_EQ(Synod({"create", "/app/empty", ""}), 0);
-  ASSERT_EQ(Synod({"create", "/app/bytes", "-", "--acl", "world:anyone:r,digest:u:h=:cdrwa"}, bytes), 0);
+  ASSERT_EQ(Synod({"create", "/app/bytes", "-", "--acl", "world:anyone:r,digest:u:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:cdrwa"},
+                  bytes),
+            0);
   ASSERT_EQ(Synod({"create", "/app/bytes/deep", "\"quoted\" \u20ac"}), 0);
   {
     std::lock_guard lock(state_->mutex);
@@ -266,7 +268,7 @@ TEST_F(VerbsTest, AnImportGivesBackWhatWasExported) {
   EXPECT_EQ(DataOf("/copy/bytes"), bytes);
   EXPECT_EQ(DataOf("/copy/gone"), "(missing)");
   EXPECT_EQ(Synod({"acl", "get", "/copy/bytes"}), 0);
-  EXPECT_EQ(out_, "world:anyone:r\ndigest:u:h=:cdrwa\n");
+  EXPECT_EQ(out_, "world:anyone:r\ndigest:u:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=:cdrwa\n");
   // Exported again, it is the same but for its place.
   ASSERT_EQ(Synod({"export", "/copy"}), 0);
   std::string moved = out_;
