@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Benchmarks a whole cluster on this machine and prints the results. docs/benchmarks.md describes the method.
+# Benchmarks a whole cluster on this machine and prints the results. See docs/internals/benchmarks.md.
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
 #       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]

@@ -52,12 +52,14 @@ try:
     if up.returncode != 0:
         sys.exit(f"tour.sh: the cluster did not start: {up.stdout}{up.stderr}")
     servers = subprocess.run([cluster, "servers", "--data", data], capture_output=True, text=True, check=True, env=environment).stdout.strip()
+    if not any("SYNOD_SERVERS=" in command for command, _ in steps):
+        environment["SYNOD_SERVERS"] = servers
     shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=root,
                              env=environment)
     for command, expected in steps:
         # The page speaks of the default cluster; the tour has one of its own.
         typed = command.replace("$PWD/build/release/bin", binaries)
-        typed = re.sub(r"SYNOD_SERVERS=\S+", "SYNOD_SERVERS=" + servers, typed)
+        typed = re.sub(r"SYNOD_SERVERS=(\$\(.*?\)|\S+)", "SYNOD_SERVERS=" + servers, typed)
         typed = re.sub(r"scripts/cluster\.sh (\w+)", rf"scripts/cluster.sh \1 --data {data}", typed)
         shell.stdin.write(f"{typed}\necho; echo '{marker}'\n")
         shell.stdin.flush()

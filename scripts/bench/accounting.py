@@ -1,4 +1,4 @@
-"""Measures what loadAccounting costs, with pipelined setData and getData on three servers. See docs/benchmarks.md."""
+"""Measures what loadAccounting costs, with pipelined setData and getData on three servers. See docs/internals/benchmarks.md."""
 import argparse
 import json
 import os

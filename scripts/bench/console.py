@@ -1,4 +1,4 @@
-"""Measures the console in Chromium on a large cluster, and what a search costs the ensemble's writers. See docs/benchmarks.md."""
+"""Measures the console in Chromium on a large cluster, and what a search costs the ensemble's writers. See docs/internals/benchmarks.md."""
 import argparse
 import contextlib
 import importlib

@@ -1,4 +1,4 @@
-"""`scripts/bench.sh kafka`: benchmarks three coordinators and three brokers on this machine. docs/benchmarks.md describes the method."""
+"""`scripts/bench.sh kafka`: benchmarks three coordinators and three brokers on this machine. See docs/internals/benchmarks.md."""
 import argparse
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""Measures one Kafka-protocol cluster after another under the same load. docs/benchmarks.md describes the method."""
+"""Measures one Kafka-protocol cluster after another under the same load. See docs/internals/benchmarks.md."""
 import argparse
 import os
 import socket

@@ -1,4 +1,4 @@
-"""One member joins a large KIP-848 group. The members only send heartbeats. docs/benchmarks.md describes the method."""
+"""One member joins a large KIP-848 group. The members only send heartbeats. See docs/internals/benchmarks.md."""
 import asyncio
 import io
 import resource

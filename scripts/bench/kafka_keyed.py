@@ -1,4 +1,4 @@
-"""The rows `keyed` and `sustained` of `scripts/bench.sh kafka`, with a Java producer. docs/benchmarks.md describes the method."""
+"""The rows `keyed` and `sustained` of `scripts/bench.sh kafka`, with a Java producer. See docs/internals/benchmarks.md."""
 import argparse
 import contextlib
 import json

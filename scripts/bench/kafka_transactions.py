@@ -1,4 +1,4 @@
-"""Measures the rate of transactions and their cost in throughput. docs/benchmarks.md describes the method."""
+"""Measures the rate of transactions and their cost in throughput. See docs/internals/benchmarks.md."""
 import argparse
 import os
 import statistics

@@ -1,4 +1,4 @@
-"""Compares a link with MirrorMaker 2, and measures its lag and its cost when idle. docs/benchmarks.md describes the method."""
+"""Compares a link with MirrorMaker 2, and measures its lag and its cost when idle. See docs/internals/benchmarks.md."""
 import argparse
 import base64
 import importlib

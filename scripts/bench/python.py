@@ -1,4 +1,4 @@
-"""Measures the Python client beside kazoo on one ensemble of three servers. See docs/benchmarks.md."""
+"""Measures the Python client beside kazoo on one ensemble of three servers. See docs/internals/benchmarks.md."""
 import argparse
 import asyncio
 import importlib

@@ -1,4 +1,4 @@
-"""What a znode, a request, a watch, a session and an observer cost. docs/sizing.md describes the method."""
+"""What a znode, a request, a watch, a session and an observer cost. The results give the rules of docs/sizing.md."""
 import signal
 import time
 from contextlib import closing

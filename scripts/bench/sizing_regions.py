@@ -1,4 +1,4 @@
-"""Real servers behind a proxy that delays their traffic, as between regions. docs/sizing.md describes the method."""
+"""Real servers behind a proxy that delays their traffic, as between regions. The results give the rules of docs/sizing.md."""
 import asyncio
 import random
 import selectors

@@ -1,4 +1,4 @@
-"""Measures what TLS costs on this machine, and whether a burst of handshakes disturbs the ensemble. See docs/benchmarks.md."""
+"""Measures what TLS costs on this machine, and whether a burst of handshakes disturbs the ensemble. See docs/internals/benchmarks.md."""
 import argparse
 import json
 import os

@@ -1,4 +1,4 @@
-"""Compares a topic backup with a consumer, and a restore with a producer. docs/benchmarks.md describes the method."""
+"""Compares a topic backup with a consumer, and a restore with a producer. See docs/internals/benchmarks.md."""
 import argparse
 import json
 import os

@@ -1,4 +1,4 @@
-"""`scripts/bench.sh zookeeper`: compares Synod with ZooKeeper on this machine. docs/benchmarks.md describes the method."""
+"""`scripts/bench.sh zookeeper`: compares Synod with ZooKeeper on this machine. See docs/internals/benchmarks.md."""
 import argparse
 import json
 import os

@@ -18,4 +18,4 @@ synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own
   --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes)
 
 synod_test(tour_test SOURCES tour_test.cc SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
-  INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md)
+  INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)

@@ -24,8 +24,10 @@ std::string Output(const std::string& command, int* status) {
 TEST(Readme, TourWorksAsPrinted) {
   setenv("SYNOD_BIN_DIR", BinaryDirectory().c_str(), 1);
   int status = 0;
-  const std::string out = Output(SourcePath("scripts/tour.sh"), &status);
-  EXPECT_EQ(status, 0) << out;
+  for (const char* page : {"docs/tutorial.md", "README.md"}) {
+    const std::string out = Output(SourcePath("scripts/tour.sh") + " " + SourcePath(page), &status);
+    EXPECT_EQ(status, 0) << out;
+  }
 }
 
 TEST(Readme, TourFailsWhenSomethingElseIsPrinted) {

@@ -1,6 +1,7 @@
 """Records with a schema in `synod consume`, in the console's API and in Chromium."""
 import json
 import os
+import re
 import select
 import signal
 import ssl
@@ -141,6 +142,12 @@ def a_search_names_what_it_could_not_decode(state):
     equal(consume(state, *search).stdout.splitlines(), WRITTEN["avro"][:1])
 
 
+def the_manuals_application_runs(state):
+    program, = re.findall(r"```python\n(.*?)```", (ROOT / "docs/kafka_clients.md").read_text(encoding="utf-8"), re.S)
+    equal(subprocess.check_output([sys.executable, "-BSc", program.replace("127.0.0.1:9092", state.brokers[0].address)],
+                                  env={"PYTHONPATH": str(CLIENTS / "serializers")}, text=True), "b'12.50'\n")
+
+
 def no_record_harms_the_server_or_the_next_record(state):
     prefix = state.registry.prefix
     nulls = prefix("nulls", {"type": "array", "items": "null"})
@@ -219,4 +226,4 @@ if __name__ == "__main__":
     sys.exit(main("console-schemas", (setup, [
         consume_prints_and_searches_json, chromium_shows_and_finds_json, schemas_as_registries_return_them_are_read,
         no_record_harms_the_server_or_the_next_record, the_decoder_is_confined_and_replaced, a_failing_registry_leaves_the_bytes_and_the_id,
-        a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode])))
+        a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode, the_manuals_application_runs])))

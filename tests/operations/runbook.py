@@ -62,8 +62,8 @@ class Machine:
         self.login.write_text(f'#!/bin/sh\nexec {shlex.join(shell)} sh "$@"\n')
         self.login.chmod(0o755)
 
-    def run(self, commands, code=0):
-        done = subprocess.run([self.login, "-c", PREAMBLE + commands], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+    def run(self, commands, code=0, typed=""):
+        done = subprocess.run([self.login, "-c", PREAMBLE + commands], input=typed, capture_output=True, text=True,
                               timeout=3 * DEADLINE_SECONDS, check=False)
         check(code in (None, done.returncode), f"on {self.name}, exit code {done.returncode} from\n{commands}\n{done.stdout}{done.stderr}")
         return done.stdout + (done.stderr if done.returncode else "")
@@ -108,12 +108,12 @@ class Fleet:
     def __getitem__(self, number):
         return self.machines[f"host{number}"]
 
-    def follow(self, title, index=0, hosts=None):
+    def follow(self, title, index=0, hosts=None, typed=""):
         """Runs a block on the hosts that its comments name; `hosts` maps those names to others. Returns the output."""
         not_run.discard((title, index))
         before, *parts = re.split(r"^# On (.*)\n", BLOCKS[title][index], flags=re.M)
         equal(before, "", f"commands without a host in {title!r}")
-        output = "".join(self.machines[actual].run(commands) for names, commands in zip(parts[::2], parts[1::2], strict=True)
+        output = "".join(self.machines[actual].run(commands, typed=typed) for names, commands in zip(parts[::2], parts[1::2], strict=True)
                          for name in re.findall(r"host\d", names) for actual in (hosts or {}).get(name, [name]))
         for machine in self.machines.values():
             equal(machine.run("find /var/lib/synod/*/ -mindepth 1 -ignore_readdir_race ! -user synod"), "", "files of another user")

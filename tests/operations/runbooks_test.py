@@ -8,6 +8,7 @@ import sys
 
 from kazoo.client import KazooClient
 
+from tests import ROOT
 from tests.console.transactional import Producer
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.operations import runbook
@@ -69,10 +70,10 @@ def a_disk_is_replaced_a_server_added_and_the_leader_removed(site):
         fleet.follow("Replace a disk", 0)
         fleet.follow("Replace a disk", 1)
         fleet.wait_for_voters(1, 2, 3)
-        fleet.follow("Add a server")
+        fleet.follow("Add a coordinator")
         fleet.wait_for_voters(1, 2, 3, 4)
         fleet.admin("ensemble transfer 3")
-        fleet.follow("Remove a server")
+        fleet.follow("Remove a coordinator")
         fleet.wait_for_voters(1, 2, 4)
     for number in (1, 2, 4):
         fleet[number].run("sudo systemctl restart synod-coordinator")
@@ -211,6 +212,25 @@ def a_stuck_transaction_is_found_and_aborted(site):
     equal(fleet.admin("consume orders --count 1"), "later")
 
 
+def a_new_cluster_is_secured(site):
+    fleet = ensemble(site)
+    fleet.follow("Add brokers")
+    fill_topic(fleet, "orders", "--partitions 4")
+    fleet.follow("Secure a new cluster", 0)
+    fleet.follow("Secure a new cluster", 1)
+    fleet.follow("Secure a new cluster", 2, typed="s3cret\n")
+    login, = re.findall(r"```properties\n(.*?)```", (ROOT / "docs/cli.md").read_text(encoding="utf-8"), re.S)
+    (fleet[2].etc / "alice").write_text(login.replace("...", "s3cret"))
+    alice = "synod --brokers host1:9094 --command-config /etc/synod/alice"
+    equal(fleet[2].run(f"{alice} produce payments 12 >/dev/null; {alice} consume payments --group billing --count 1"), "12\n")
+    fleet[2].run(f"{alice} consume orders --until-end", code=1)
+    fleet[2].run("synod --servers host1:2181 --timeout 1s ls /", code=3)
+    fleet.follow("Rolling restart")
+    fleet.follow("Back up")
+    check_topic(fleet, "orders")
+    equal(len(json.loads(fleet.admin("--json topic describe orders"))["partitions"][0]["replicas"]), 3, "replicas by default")
+
+
 def every_block_of_the_page_was_run(_):
     equal(runbook.not_run, set())
 
@@ -218,6 +238,7 @@ def every_block_of_the_page_was_run(_):
 if __name__ == "__main__":
     logging.getLogger("kazoo").setLevel(logging.ERROR)
     runbook.set_up()
+    runbook.BLOCKS.update(runbook.read_page("security.md"))
     sys.exit(main("runbooks", [
         a_disk_is_replaced_a_server_added_and_the_leader_removed,
         a_broker_is_added_and_removed,
@@ -227,5 +248,6 @@ if __name__ == "__main__":
         full_disks_of_coordinators_are_freed,
         a_full_disk_of_a_broker_is_freed,
         a_stuck_transaction_is_found_and_aborted,
+        a_new_cluster_is_secured,
         every_block_of_the_page_was_run,
     ]))

@@ -31,7 +31,7 @@ def test_the_generated_code_and_the_version_are_current(tmp_path):
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    """On the default ports, as in the README."""
+    """On the default ports, as in the manual."""
     data = tmp_path_factory.mktemp("cluster") / "data"
     run(ROOT / "scripts/cluster.sh", "up", "--data", data)
     yield
@@ -46,7 +46,7 @@ def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
     run(sys.executable, "-m", "venv", tmp_path / "venv")
     os.symlink(shutil.which("git"), tmp_path / "venv/bin/git")
     isolated = {"cwd": tmp_path, "env": {"PATH": str(tmp_path / "venv/bin"), "HOME": str(tmp_path)}}
-    example = re.search(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+    example = re.search(r"```python\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.S)[1]
     assert len(example.splitlines()) <= 10
     tokens = []
     for source in (folder, f"git+file://{tmp_path}/checkout#subdirectory=coordinator/client/python", wheel, sdist):

@@ -13,3 +13,4 @@ synod_script_test(command_reference_test COMMAND command_reference_test.py PROGR
 # What scripts/lint.sh builds for clang-tidy.
 add_custom_target(generated_headers)
 add_dependencies(generated_headers synod_proto broker_protocol)
+synod_script_test(manual_test COMMAND manual_test.py INPUTS README.md docs coordinator broker scripts/packaging)

@@ -220,7 +220,7 @@ void AddAclEntryOptions(CLI::App* verb, KafkaAclOptions* o) {
 }
 
 constexpr char kKafkaAclExamples[] =
-    "The brokers need authorizer.class.name; docs/authentication.md lists what each request needs.\n"
+    "The brokers need authorizer.class.name; docs/kafka_security.md lists what each task needs.\n"
     "Examples:\n"
     "  synod topic acl add --allow-principal User:alice --producer --topic orders\n"
     "  synod topic acl add --allow-principal User:bob --consumer --topic orders --group billing\n"

@@ -96,7 +96,7 @@ void NoticeIfReadableByAll(Environment& env, const auth::KafkaEntity& entity) {
   if (!node.ok() || client::OwnersOf(node->acl) == node->acl) return;
   env.Notice(
       "every client of the ensemble can read the salted keys and guess the password offline, until the brokers' "
-      "znodes are protected with zookeeper.set.acl=true (docs/authentication.md)");
+      "znodes are protected with zookeeper.set.acl=true (docs/kafka_security.md)");
 }
 
 int EditEntity(Environment& env, const auth::KafkaEntity& entity, absl::FunctionRef<int(EntitySettings*)> edit) {

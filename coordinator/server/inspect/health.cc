@@ -215,7 +215,7 @@ v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
     return HealthOf("warning",
                     absl::StrCat("All servers are healthy, but with ", view.voters == 1 ? "one voter" : "two voters",
                                  " the ensemble tolerates no voter's failure."),
-                    "Use three voters: run `synod ensemble add`. See docs/runbooks.md#add-a-server.");
+                    "Use three voters: run `synod ensemble add`. See docs/runbooks.md#add-a-coordinator.");
   }
   return HealthOf("ok",
                   absl::StrCat("All ", view.servers.size(), " servers are healthy; the ensemble tolerates ", tolerated,

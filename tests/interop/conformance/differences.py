@@ -1,7 +1,7 @@
 """Every difference between ZooKeeper 3.8.0 and Synod that is meant to be, with its reason.
 
 `steps` say where the comparison sees it: (scenario, step, ZooKeeper's outcome, Synod's outcome), where * stands for anything. A difference
-without steps is one that no scripted session can show. A section of docs/compatibility.md is written from this table. What
+without steps is one that no scripted session can show. A section of docs/internals/differences.md is written from this table. What
 operators see is in differences_words.py.
 """
 from tests.interop.conformance.difference import Difference
@@ -10,7 +10,7 @@ from tests.interop.conformance.differences_words import ADMIN, OPERATORS, WORDS
 INTRODUCTION = """
 A test runs the same scripted sessions against ZooKeeper 3.8.0 and Synod, with every request type and error, and compares every reply, Stat,
 error and event except for times and ids. These are all the differences; those in `zoo.cfg` are under
-[configuration](configuration.md#differences-from-zookeeper). Ids such as S2 refer to the [invariants](internals/rules.md).
+[configuration](../configuration.md#differences-from-zookeeper). Ids such as S2 refer to the [invariants](rules.md).
 
 Where ZooKeeper 3.9 differs from 3.8, Synod follows 3.9. The Java, C, Go and Python clients, Curator and Kafka depend on none of these
 differences.
@@ -170,7 +170,7 @@ DIFFERENCES = [
     # ---- multi ----
     Difference(
         MULTI, "A multi of more than 5,000 operations", "done",
-        "done; but the first one is BadArguments unless every server is up and [supports it](upgrades.md#state-machine-versions)",
+        "done; but the first one is BadArguments unless every server is up and [supports it](../upgrades.md#state-machine-versions)",
         "It needs a newer log format, which every server must support (rule L6)."),
     Difference(
         MULTI, "A multi of more than 500,000 operations; a multiRead with more than 64 MiB of results", "answered if the heap allows",

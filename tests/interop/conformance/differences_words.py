@@ -80,7 +80,7 @@ OPERATORS = [
     metrics_of("ZooKeeper's log and snapshots", STORAGE, "Synod's storage differs; see synod_* at /metrics."),
     metrics_of("connections and watches", TRAFFIC, "Not counted, or of caches, queues and cleaners that Synod does not have."),
     metrics_of("TLS, SASL between servers, and Java", SECURITY,
-               "Synod's [TLS metrics](tls.md#metrics) are named `synod_tls_*`. It has no SASL between servers, and no JVM."),
+               "Synod's [TLS metrics](../tls.md#metrics) are named `synod_tls_*`. It has no SASL between servers, and no JVM."),
     Difference(
         ADMIN, "Commands that are unknown", "status 200 and an error", "status 404 and the error", "Scripts check the status.",
         (("admin-commands", "/nosuch", "200 *", "404 *"),)),

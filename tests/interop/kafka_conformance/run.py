@@ -25,7 +25,7 @@ SETTINGS = {"auto.create.topics.enable": "false", "group.initial.rebalance.delay
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 ONE_NODE = dict.fromkeys(("offsets.topic.replication.factor", "offsets.topic.num.partitions", "transaction.state.log.min.isr",
                           "transaction.state.log.replication.factor", "transaction.state.log.num.partitions"), 1)
-PAGE = ROOT / "docs/compatibility.md"
+PAGE = ROOT / "docs/internals/differences.md"
 TABLE = re.compile(r"^\| What \| Kafka 4\.4 \|.*\n(\|.*\n)*", re.M)
 
 
@@ -94,7 +94,7 @@ def judge(versions, kafka, synod, report):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--fetch", action="store_true", help="only fetch Kafka")
-    parser.add_argument("--write-docs", action="store_true", help="only write the table in docs/compatibility.md")
+    parser.add_argument("--write-docs", action="store_true", help="only write the table in docs/internals/differences.md")
     parser.add_argument("--check-docs", action="store_true", help="only check that table")
     given, report = parser.parse_args(), Report()
     if given.fetch:

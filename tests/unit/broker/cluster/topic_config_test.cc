@@ -207,9 +207,9 @@ TEST(ReadTopicDefaults, ProblemsNameTheKeyOfTheFile) {
 
 // The page for users has a row for every setting, with its default.
 TEST(TopicSettingTable, IsWhatTheDocumentSays) {
-  std::ifstream file(SourcePath("docs/topics.md"));
   std::stringstream text;
-  text << file.rdbuf();
+  for (const char* page : {"docs/topics.md", "docs/internals/details.md"})
+    text << std::ifstream(SourcePath(page)).rdbuf();
   for (const TopicSetting& setting : TopicSettingTable()) {
     const std::string shown =
         setting.default_value == "9223372036854775807" ? "no limit" : std::string(setting.default_value);
