@@ -2,10 +2,11 @@
 # Fault-injection test with real servers. It runs all workloads at once while servers are killed, paused, partitioned, restarted, wiped
 # and corrupted, and while an operator changes the membership and takes backups. It checks the recorded histories, and ends with a forced
 # recovery and a restore. The last line of its report is `N passed, N failed, N skipped`.
-#   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure] [--faults all|KIND,...] [--sanitized]
+#   scripts/chaos.sh [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure | --anomalies] [--faults all|KIND,...] [--sanitized]
 #                   [--directory DIR]
 # --brokers: also run three brokers, with producers, consumers and broker faults.
 # --secure: use mutual TLS on every connection, enforce.auth, SASL, ACLs and audit logs; also renew the certificates under load.
+# --anomalies: also run Java and librdkafka clients against brokers, and look for the anomalies of Jepsen's Kafka test.
 # --faults: inject only these kinds (or all), each at least once even if that exceeds --minutes. An unknown name lists the kinds.
 # --sanitized: run servers and brokers built with the address and undefined-behaviour sanitizers; any finding aborts the process.
 # DIR (default run/chaos/DATE-seed-S) receives the report and timeline.svg, and after a failure the histories, logs and data.
@@ -18,6 +19,7 @@ while (($# > 0)); do
   case "$1" in
     --seed) seed=${2:?--seed needs a number}; shift 2 ;;
     --directory) directory=${2:?--directory needs a path}; shift 2 ;;
+    --anomalies) /usr/bin/python3 -B -m tests.chaos.anomalies.workload; arguments+=("$1"); shift ;;
     --sanitized) build=asan; shift ;;
     -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) arguments+=("$1"); shift ;;

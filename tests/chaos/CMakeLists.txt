@@ -19,3 +19,4 @@ synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own
 
 synod_test(tour_test SOURCES tour_test.cc SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)
+synod_script_test(anomaly_checker_test COMMAND anomalies/checker_test.py)

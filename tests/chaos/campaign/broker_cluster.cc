@@ -1,6 +1,7 @@
 #include "tests/chaos/campaign/broker_cluster.h"
 
 #include <signal.h>
+#include <sys/wait.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -9,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "broker/cluster/znode_codec.h"
 #include "coordinator/base/check.h"
 #include "tests/chaos/campaign/file_damage.h"
@@ -59,7 +61,8 @@ const std::vector<BrokerCluster::Kind>& BrokerCluster::All() {
       {"broker-pause", &BrokerCluster::Pause},           {"broker-restart", &BrokerCluster::Restart},
       {"broker-cut-off", &BrokerCluster::CutOff},        {"broker-part", &BrokerCluster::Part},
       {"broker-wipe-disk", &BrokerCluster::Wipe, true},  {"broker-flip-bits", &BrokerCluster::FlipBits, true},
-      {kFillBrokerDisk, &BrokerCluster::FillDisk, true},
+      {kFillBrokerDisk, &BrokerCluster::FillDisk, true}, {"broker-old-disk", &BrokerCluster::RestoreOldDisk, true},
+      {"broker-move", &BrokerCluster::MoveBetweenDisks}, {"broker-reassign", &BrokerCluster::Reassign},
   };
   return *kKinds;
 }
@@ -72,11 +75,13 @@ std::vector<std::string> BrokerCluster::Kinds() {
 
 BrokerCluster::BrokerCluster(const RealCluster& cluster, Network* network, std::string directory,
                              const std::vector<std::string>& kinds, uint64_t seed)
-    : network_(network),
+    : cluster_(cluster),
+      network_(network),
       directory_(std::move(directory)),
       servers_(cluster.ids()),
       random_(seed),
       bad_(random_.Below(kBrokers)),
+      with_two_disks_((bad_ + 1) % kBrokers),
       deck_(kinds),
       truth_(ReaderOf(cluster)) {
   auto disk = SmallDisk::Mount(data_of(bad_), kBrokerDisk);
@@ -105,8 +110,8 @@ void BrokerCluster::Start(const RealCluster& cluster, size_t broker) {
          << "\nlisteners=CLIENTS://127.0.0.1:" << ports_.back() << ",PEERS://127.0.0.1:" << peer_port
          << "\nadvertised.listeners=CLIENTS://127.0.0.1:" << ports_.back() << ",PEERS://127.0.0.1:" << told
          << "\ninter.broker.listener.name=PEERS"
-         << "\nlog.dirs="
-         << data_of(broker)
+         << "\nlog.dirs=" << data_of(broker)
+         << (broker == with_two_disks_ ? "," + second_disk() : "")
          // Both shorter than some faults: others take over, and it comes back to a cluster that went on.
          << "\nzookeeper.session.timeout.ms=2000\nreplica.lag.time.max.ms=2000"
          // Soon after it came back it leads again, and others read what its disk has.
@@ -187,6 +192,12 @@ absl::Status BrokerCluster::Mend() {
     }
   }
   ended_.clear();
+  if (command_.has_value()) {
+    // A fault may make it fail, but neither crash nor hang.
+    if (const absl::Status first = command_->Wait().status(); absl::IsInternal(first)) trouble_.Update(first);
+    command_.reset();
+    trouble_.Update(RunUntilAccepted(cluster_, last_command_).status());
+  }
   return trouble_;
 }
 
@@ -272,6 +283,39 @@ std::string BrokerCluster::FlipBits(size_t broker) {
 std::string BrokerCluster::FillDisk(size_t) {
   disk_->Fill();
   return "";
+}
+std::string BrokerCluster::RestoreOldDisk(size_t broker) {
+  const std::string snapshot = directory_ + "/snapshot";
+  constexpr auto kAll = fs::copy_options::recursive;
+  Pause(broker);
+  siginfo_t stopped{};
+  waitid(P_PID, static_cast<id_t>(brokers_[broker]->pid()), &stopped, WSTOPPED | WEXITED | WNOWAIT);
+  fs::copy(data_of(broker), snapshot, kAll);
+  brokers_[broker]->Signal(SIGCONT);
+  const auto age = absl::Milliseconds(static_cast<int64_t>(random_.Between(200, 2000)));
+  absl::SleepFor(age);
+  Wipe(broker);
+  fs::copy(snapshot, data_of(broker), kAll);
+  fs::remove_all(snapshot);
+  return absl::StrCat(" returns with its disk of ", absl::FormatDuration(age), " before");
+}
+std::string BrokerCluster::MoveBetweenDisks(size_t broker) {
+  const std::string path = moves_++ % 2 == 0 ? data_of(with_two_disks_) : second_disk();
+  const std::vector<std::string> empty = {"broker", "disks", absl::StrCat(with_two_disks_ + 1), "--empty", path};
+  return absl::StrCat(Operate(broker, empty, empty), " while broker ", with_two_disks_ + 1, " empties a disk");
+}
+std::string BrokerCluster::Reassign(size_t broker) {
+  const std::string topic = LoadOptions().topic;
+  return Operate(broker, {"topic", "alter", topic, "-r", "2"}, {"topic", "alter", topic, "-r", "3"}) +
+         " while replicas are removed, and added again";
+}
+std::string BrokerCluster::Operate(size_t broker, std::vector<std::string> first, std::vector<std::string> last) {
+  command_.emplace(cluster_, std::move(first));
+  last_command_ = std::move(last);
+  if (random_.OneIn(2)) return " runs on";
+  absl::SleepFor(absl::Milliseconds(static_cast<int64_t>(random_.Below(500))));
+  End(broker, SIGKILL);
+  return " is killed";
 }
 
 }  // namespace synod::testing

@@ -13,6 +13,7 @@
 #include "tests/chaos/campaign/faults.h"
 #include "tests/chaos/campaign/network.h"
 #include "tests/chaos/campaign/small_disk.h"
+#include "tests/chaos/campaign/tool_run.h"
 #include "tests/support/real_cluster.h"
 #include "tests/support/server_process.h"
 
@@ -52,6 +53,7 @@ class BrokerCluster {
   static const std::vector<Kind>& All();
   void Start(const RealCluster& cluster, size_t broker);
   std::string data_of(size_t broker) const;
+  std::string second_disk() const { return directory_ + "/second-disk"; }
   // Empty: every partition has all of its replicas in sync, in truth and not only in some broker's eyes.
   std::string Lagging();
   void End(size_t broker, int signal);
@@ -66,18 +68,29 @@ class BrokerCluster {
   std::string Wipe(size_t broker);
   std::string FlipBits(size_t broker);
   std::string FillDisk(size_t broker);
+  std::string RestoreOldDisk(size_t broker);
+  std::string MoveBetweenDisks(size_t broker);
+  std::string Reassign(size_t broker);
 
+  // Starts a `synod` command, and perhaps kills the broker meanwhile. Mend runs `last` until it succeeds.
+  std::string Operate(size_t broker, std::vector<std::string> first, std::vector<std::string> last);
+
+  const RealCluster& cluster_;
   Network* const network_;
   const std::string directory_;
   const std::vector<int> servers_;
   Random random_;
-  const size_t bad_;                 // the one broker whose disk fails in a run
+  const size_t bad_;  // the one broker whose disk fails in a run
+  const size_t with_two_disks_;
   std::unique_ptr<SmallDisk> disk_;  // its data lies on it; null: on an ordinary one, which is never full
   FaultDeck deck_;
   std::unique_ptr<client::BlockingClient> truth_;
   std::vector<std::unique_ptr<ServerProcess>> brokers_;
   std::vector<int> ports_;
   std::set<size_t> ended_;  // by us
+  std::optional<ToolRun> command_;
+  std::vector<std::string> last_command_;
+  size_t moves_ = 0;
   absl::Status trouble_;
 };
 

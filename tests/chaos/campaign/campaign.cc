@@ -114,6 +114,7 @@ class Campaign {
       }
       load.kafka = kafka_login_;
       load.directory = cluster.directory;
+      if (options_.anomalies) makers.push_back(AnomalyLoad);
       makers.insert(makers.end(), {MessageLoad, CopyLoad});
     }
     for (const auto make : makers) {

@@ -12,8 +12,9 @@ namespace synod::testing {
 struct CampaignOptions {
   absl::Duration length = absl::Minutes(1);  // of the time with faults
   int servers = 3;
-  bool brokers = false;  // three of them on top, with messages and faults of their own
-  bool secure = false;   // mutual TLS, authentication, ACLs and audit logs everywhere
+  bool brokers = false;    // three of them on top, with messages and faults of their own
+  bool secure = false;     // mutual TLS, authentication, ACLs and audit logs everywhere
+  bool anomalies = false;  // also AnomalyLoad; it needs brokers, and plaintext
   uint64_t seed = 1;
   // Those that come, of FaultKinds: each at least once, be the length what it may. Empty: any, as far as there is time.
   std::vector<std::string> faults;

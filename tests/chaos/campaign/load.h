@@ -109,5 +109,7 @@ std::unique_ptr<Load> QueueLoad(const LoadOptions& options);
 std::unique_ptr<Load> MessageLoad(const LoadOptions& options);
 // A process that copies MessageLoad's topic in transactions, aborts some and is killed: each input is copied once.
 std::unique_ptr<Load> CopyLoad(const LoadOptions& options);
+// Java and librdkafka clients send and poll in transactions, and see none of the anomalies of Jepsen's Kafka test.
+std::unique_ptr<Load> AnomalyLoad(const LoadOptions& options);
 
 }  // namespace synod::testing

@@ -41,6 +41,10 @@ int main(int argc, char** argv) {
       (name == "--brokers" ? options.brokers : options.secure) = true;
       continue;
     }
+    if (name == "--anomalies") {
+      options.anomalies = options.brokers = true;
+      continue;
+    }
     const std::string value = ++i < argc ? argv[i] : "";
     if (name == "--minutes") {
       good = absl::SimpleAtod(value, &minutes) && minutes > 0;
@@ -58,8 +62,8 @@ int main(int argc, char** argv) {
       good = false;
     }
   }
-  if (!good) {
-    std::cerr << "usage: synod-chaos [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure] "
+  if (!good || (options.anomalies && options.secure)) {
+    std::cerr << "usage: synod-chaos [--minutes N] [--servers 3|5] [--seed S] [--brokers] [--secure | --anomalies] "
                  "[--faults all|KIND,...] [--directory DIR]\n";
     return 2;
   }

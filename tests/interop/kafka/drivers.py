@@ -16,7 +16,7 @@ number of the error (negative: the client's own). The commands, with what they t
     group_offsets group topic partitions                     delete_group group
 
 Only librdkafka and Java take `isolation` in consume, and the command `transact`, which TransactionalProducer sends. Only Java takes
-the commands of Members.java.
+the commands of Members.java and Poller.java.
 """
 import json
 import os

@@ -34,6 +34,7 @@ final class Records {
   private final Map<Integer, Optional<Integer>> lastEpochs = new HashMap<>(); // by partition, as commitSync() sends them
   private final ObjectMapper json;
   private final Transactions transactions = new Transactions();
+  private final Poller poller = new Poller();
 
   Records(String brokers, ObjectMapper json) {
     this.brokers = brokers;
@@ -47,10 +48,8 @@ final class Records {
       case "consume" -> consume(command);
       case "read_as_group" -> readAsGroup(command);
       case "begin_transaction" -> beginTransaction(command);
-      case "transact" -> {
-        transactions.step(brokers, command);
-        yield json.nullNode();
-      }
+      case "transact" -> json.valueToTree(transactions.step(brokers, command));
+      case "poll" -> poller.poll(brokers, command, json.createArrayNode());
       default -> null;
     };
   }

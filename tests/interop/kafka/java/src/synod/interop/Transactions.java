@@ -1,6 +1,7 @@
 package synod.interop;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ExecutionException;
@@ -15,7 +16,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 final class Transactions {
   private final Map<String, KafkaProducer<String, String>> producers = new HashMap<>();
 
-  void step(String brokers, JsonNode command) throws ExecutionException, InterruptedException {
+  /** Returns the offset of a record that was sent, and -1 after any other step. */
+  long step(String brokers, JsonNode command) throws ExecutionException, InterruptedException {
     var producer = producers.computeIfAbsent(command.get("producer").asText(), name -> {
       Map<String, Object> properties = new HashMap<>(Map.of("bootstrap.servers", brokers));
       command.get("properties").fields().forEachRemaining(field -> properties.put(field.getKey(), field.getValue().asText()));
@@ -26,7 +28,10 @@ final class Transactions {
     switch (command.get("step").asText()) {
       case "init" -> producer.initTransactions();
       case "begin" -> producer.beginTransaction();
-      case "send" -> producer.send(new ProducerRecord<>(topic, partition, null, command.get("value").asText())).get();
+      case "send" -> {
+        return producer.send(new ProducerRecord<>(topic, partition, null, command.get("value").asText())).get().offset();
+      }
+      case "close" -> producers.remove(command.get("producer").asText()).close(Duration.ZERO);
       case "send_offset" -> producer.sendOffsetsToTransaction(
           Map.of(new TopicPartition(topic, partition), new OffsetAndMetadata(command.get("offset").asLong())),
           new ConsumerGroupMetadata(command.get("group").asText()));
@@ -34,5 +39,6 @@ final class Transactions {
       case "abort" -> producer.abortTransaction();
       default -> throw new IllegalArgumentException("unknown step " + command.get("step"));
     }
+    return -1;
   }
 }
