@@ -249,8 +249,8 @@ def leaders_are_elected(state):
     third.stop()
     until(state, "/topic", lambda body: body["partitions"][index]["leader"] is None, name="pair")
     browser.open(state.server, "/ui/brokers")
-    browser.wait(lambda: f"Without a leader: pair/{index} Under-replicated: one/0" in " ".join(browser.texts("region", "Health")[0].split()),
-                 "each list has a label")
+    labelled = f"Without a leader: pair/{index} Under-replicated: one/0"
+    browser.wait(lambda: labelled in " ".join(browser.texts("region", "Health")[0].split()), "each list has a label")
     second.start().wait_ready()
     until(state, "/brokers", lambda body: body["brokers"][1]["online"])
     state.synod("topic", "elect", "--unclean", code=2)

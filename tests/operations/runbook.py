@@ -116,7 +116,7 @@ class Fleet:
         output = "".join(self.machines[actual].run(commands, typed=typed) for names, commands in zip(parts[::2], parts[1::2], strict=True)
                          for name in re.findall(r"host\d", names) for actual in (hosts or {}).get(name, [name]))
         for machine in self.machines.values():
-            equal(machine.run("find /var/lib/synod/*/ -mindepth 1 -ignore_readdir_race ! -user synod"), "", "files of another user")
+            equal(machine.run("sudo find /var/lib/synod/*/ -mindepth 1 -ignore_readdir_race ! -user synod"), "", "files of another user")
         return output
 
     def admin(self, words, code=0):
