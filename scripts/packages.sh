@@ -3,7 +3,7 @@
 #   scripts/packages.sh [GROUP...]          install these groups (default: all)
 #   scripts/packages.sh --list [GROUP...]   print their packages
 # Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh),
-# fuzzers (scripts/fuzz.sh).
+# fuzzers (scripts/fuzz.sh), vm (scripts/vm.sh; only if it is named).
 set -euo pipefail
 
 build=(
@@ -46,6 +46,7 @@ tests=(
 command -v npm >/dev/null || build+=(nodejs npm)
 checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
 fuzzers=(clang-19 libclang-rt-19-dev)
+vm=(qemu-system-x86 mmdebstrap e2fsprogs openssh-client git python3-kazoo python3-confluent-kafka)
 
 list=false
 [[ ${1:-} != --list ]] || { list=true; shift; }
@@ -58,6 +59,7 @@ for group in "$@"; do
     tests) packages+=("${tests[@]}") ;;
     checks) packages+=("${checks[@]}") ;;
     fuzzers) packages+=("${fuzzers[@]}") ;;
+    vm) packages+=("${vm[@]}") ;;
     *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
   esac
 done

@@ -1,0 +1,17 @@
+#!/usr/bin/env bash
+# Tests the Debian package in virtual machines with Debian 12, under QEMU's software emulation. It needs root to build their disk, which is kept in
+# build/vm. The machines reach only each other, and listen on loopback. The last line is `N passed, N failed, N skipped`.
+#   scripts/vm.sh [--package DEB] [--old-package DEB] [--cuts N] [--seed S] [--only TEXT] [SUITE...]
+# Suites (default: all but `machines`):
+#   services      one machine: installation, logs, a second disk, reboots, upgrade and removal
+#   runbooks      three machines: the production checklist, as written
+#   container     the image under podman
+#   power-cuts    kills a loaded machine --cuts times (default 100), half each on ext4 and XFS
+#   machines      starts three machines, prints how to log in, and waits for Ctrl-C
+# --package: test this file instead of building one. --old-package: upgrade from this file instead of building release 0.3.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+case "${1:-}" in -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;; esac
+((EUID == 0)) || { echo "vm.sh: building the machines' disk needs root; use sudo" >&2; exit 2; }
+"$root/scripts/packages.sh" vm
+PYTHONPATH=$root exec /usr/bin/python3 -B -m tests.vm.main "$@"

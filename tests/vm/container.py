@@ -1,0 +1,31 @@
+"""The container image under podman, as docs/install.md says."""
+from tests import ROOT
+from tests.harness.report import check, equal
+from tests.operations.runbook import read_page
+from tests.vm import image as images
+from tests.vm.machine import Machine
+from tests.vm.services import LOCAL, check_data, fill
+
+CONTAINERFILE = "scripts/packaging/Containerfile"
+
+
+def the_image_serves_and_keeps_its_data(image, options):
+    _, build, *runs = read_page("install.md")["Container"][0].splitlines()
+    with Machine(image) as machine:
+        machine.boot()
+        machine.copy(images.container_base(options.package), "base.tar")
+        machine.copy(ROOT / CONTAINERFILE, CONTAINERFILE)
+        machine.copy(options.package, f"build/packages/{options.package.name}")
+        machine.run(f"sudo podman import base.tar docker.io/library/debian:12-slim; sudo {build}")
+        for first in True, False:
+            coordinator, broker = (machine.run(f"sudo {line}").strip() for line in runs)
+            synod = f"sudo podman exec -i {broker} {LOCAL}"
+            machine.wait_until("curl --fail --silent 127.0.0.1:8090/ready", "the broker is ready")
+            if first:
+                machine.run(f"{synod} create /kept data")
+                fill(machine, "first", synod)
+            check_data(machine, "first", synod=synod)
+            check("broker 1" in machine.run(f"sudo podman logs {broker} 2>&1"), "the engine has not collected the log")
+            for container in broker, coordinator:
+                machine.run(f"sudo podman stop {container}")
+                equal(machine.run(f"sudo podman wait {container}; sudo podman rm {container} >/dev/null"), "0\n", "the exit code")

@@ -1,0 +1,78 @@
+"""The suites of scripts/vm.sh, whose help describes them."""
+import argparse
+import logging
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from tests import ROOT
+from tests.harness.report import Report
+from tests.vm import container, power_cuts, services
+from tests.vm.image import machine_image
+
+PREVIOUS_RELEASE = "17b6a54b"
+SUITES = {
+    "services": [services.a_disk_is_added_lost_and_repaired, services.logs_credentials_and_removal_work_as_described,
+                 services.the_previous_release_is_upgraded],
+    "runbooks": [services.the_production_checklist_works_as_written],
+    "container": [container.the_image_serves_and_keeps_its_data],
+    "power-cuts": [power_cuts.nothing_is_lost_on_ext4, power_cuts.nothing_is_lost_on_xfs, power_cuts.records_are_lost_without_syncs],
+}
+
+
+def build_package(checkout):
+    subprocess.run([checkout / "scripts/package.sh"], stdout=sys.stderr, check=True)
+    return next(checkout.glob("build/packages/synod_*.deb"))
+
+
+def previous_release():
+    checkout = ROOT / "build/vm" / PREVIOUS_RELEASE
+    if not checkout.exists():
+        subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, checkout], check=True)
+    subprocess.run(["git", "-C", checkout, "checkout", "--quiet", PREVIOUS_RELEASE], check=True)
+    return checkout
+
+
+def lend_machines(image, package):
+    with services.Fleet(image, package) as fleet:
+        for name, machine in fleet.machines.items():
+            print(f"{name}: {shlex.join(machine.ssh)}", flush=True)
+        signal.sigwait({signal.SIGINT, signal.SIGTERM})
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="scripts/vm.sh")
+    parser.add_argument("--package", type=Path)
+    parser.add_argument("--old-package", type=Path)
+    parser.add_argument("--cuts", type=int, default=100)
+    parser.add_argument("--seed", type=int, default=int(time.time()))
+    parser.add_argument("--only", default="")
+    parser.add_argument("suites", nargs="*", default=list(SUITES))
+    options = parser.parse_args()
+    if unknown := set(options.suites) - {*SUITES, "machines"}:
+        parser.error(f"unknown suite {unknown.pop()}; see scripts/vm.sh --help")
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
+    options.package = options.package or build_package(ROOT)
+    tests = [test for suite in options.suites for test in SUITES.get(suite, []) if options.only in test.__name__]
+    if services.the_previous_release_is_upgraded in tests:
+        options.old_package = options.old_package or build_package(previous_release())
+    image = machine_image(filter(None, [options.package, options.old_package]))
+    if "machines" in options.suites:
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+        return lend_machines(image, options.package)
+    print(f"seed {options.seed}", flush=True)
+    report = Report()
+    for suite in options.suites:
+        with ThreadPoolExecutor(2) as pool:
+            for test in SUITES[suite]:
+                if test in tests:
+                    pool.submit(report.run, test.__name__, test, image, options)
+    return report.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
