@@ -14,3 +14,4 @@ synod_script_test(command_reference_test COMMAND command_reference_test.py PROGR
 add_custom_target(generated_headers)
 add_dependencies(generated_headers synod_proto broker_protocol)
 synod_script_test(manual_test COMMAND manual_test.py INPUTS README.md docs coordinator broker scripts/packaging)
+synod_script_test(qualify_test COMMAND qualify_test.py INPUTS scripts/qualify.sh)

@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# Runs every long check that a release needs, as root, and prints one table. On two cores that takes more than a day. Run it again after an
+# interruption or a failure: a check that has passed is not repeated until the product changes, and a failed search gets new seeds.
+#   scripts/qualify.sh [CHECK...]    only the checks whose names begin with a CHECK
+#   scripts/qualify.sh --status      only print the table
+# The logs are in run/qualify. The exit code is 0 if all the chosen checks have passed.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+cd "$root"
+
+run=true
+case "${1:-}" in
+  -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  --status) run=false; shift ;;
+esac
+product=(CMakeLists.txt coordinator broker proto scripts/cmake scripts/packaging)
+if [[ -n $(git status --porcelain -- "${product[@]}") ]]; then
+  echo "qualify.sh: the product has uncommitted changes, and results belong to a commit; commit or stash them" >&2
+  exit 2
+fi
+commit=$(git log -1 --format=%h -- "${product[@]}")
+results=run/qualify/$commit
+mkdir -p "$results"
+
+names=() commands=()
+# check NAME COMMAND; SEED in the command becomes a number that no earlier run has used.
+check() { names+=("$1") commands+=("$2"); }
+check tests 'scripts/test.sh --long'
+for release in tests/compatibility/releases/*/number; do check "upgrade-$(<"$release")" "scripts/upgrade.sh --from $(<"$release")"; done
+for suite in services runbooks container power-cuts; do check "vm-$suite" "scripts/vm.sh --seed SEED $suite"; done
+# In parts, so that an interruption costs little.
+for part in {1..4}; do
+  check "sim-ensemble-$part" 'scripts/sim.sh --seeds SEED..SEED+2499'
+  check "sim-brokers-$part" 'scripts/sim.sh --brokers --seeds SEED..SEED+999'
+done
+check chaos-ensemble 'env SYNOD_CORES=8 scripts/chaos.sh --minutes 60 --seed SEED'
+check chaos-brokers 'env SYNOD_CORES=8 scripts/chaos.sh --minutes 60 --seed SEED --anomalies'
+# fuzz.sh divides its time between two jobs, so one target gets ten minutes.
+for target in tests/fuzz/corpus/*/; do check "fuzz-$(basename "$target")" "scripts/fuzz.sh 300 $(basename "$target")"; done
+check mutants scripts/mutants.sh
+
+chosen=()
+for index in "${!names[@]}"; do
+  for prefix in "${@:-}"; do
+    if [[ ${names[index]} == "$prefix"* ]]; then chosen+=("$index"); break; fi
+  done
+done
+((${#chosen[@]} > 0)) || { echo "qualify.sh: no check begins with $*; scripts/qualify.sh --status lists them" >&2; exit 2; }
+
+trap 'exit 130' INT TERM
+for index in "${chosen[@]}"; do
+  result=$results/${names[index]}
+  if ! $run || grep -qs '^passed' "$result"; then continue; fi
+  seed=$(($(date +%s) * 1000000 + index * 10000)) command=${commands[index]} started=$SECONDS outcome=passed
+  if [[ $command =~ SEED\+([0-9]+) ]]; then command=${command/"${BASH_REMATCH[0]}"/$((seed + BASH_REMATCH[1]))}; fi
+  read -ra words <<<"${command/SEED/$seed}"
+  echo "qualify.sh: ${words[*]}" >&2
+  "${words[@]}" >"$result.log" 2>&1 || outcome=FAILED
+  printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS - started + 59) / 60)) "${words[*]}" >"$result"
+done
+
+code=0
+printf 'Commit %s\n%-28s %-8s %7s  %s\n' "$commit" CHECK RESULT MINUTES COMMAND
+for index in "${chosen[@]}"; do
+  line=$(cat "$results/${names[index]}" 2>/dev/null || echo 'not run')
+  [[ $line == passed* ]] || code=1
+  printf '%-28s %s\n' "${names[index]}" "$line"
+done
+exit "$code"

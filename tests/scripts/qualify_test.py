@@ -1,0 +1,52 @@
+"""scripts/qualify.sh in a checkout whose checks only record that they ran."""
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from tests import ROOT
+from tests.harness.report import Report, equal
+
+
+def it_resumes_until_the_product_changes(root):
+    def qualify(*words):
+        (root / "calls").write_text("")
+        done = subprocess.run([root / "scripts/qualify.sh", *words], capture_output=True, text=True, check=False)
+        return done.returncode, (root / "calls").read_text().splitlines(), re.findall("passed|FAILED|not run", done.stdout)
+
+    def commit(path):
+        (root / path).write_text("text")
+        for words in ["add", path], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "test"]:
+            subprocess.run(["git", *words], cwd=root, capture_output=True, check=True)
+
+    for folder in "scripts", "broker", "tests/compatibility/releases/a":
+        (root / folder).mkdir(parents=True)
+    (root / "tests/compatibility/releases/a/number").write_text("0.1")
+    shutil.copy(ROOT / "scripts/qualify.sh", root / "scripts")
+    for name in "sim", "mutants":
+        (root / f"scripts/{name}.sh").write_text(f'#!/bin/sh\necho {name} "$@" >>calls\ntest ! -e {name}-fails\n')
+        (root / f"scripts/{name}.sh").chmod(0o755)
+    subprocess.run(["git", "init"], cwd=root, capture_output=True, check=True)
+    commit("broker/a")
+
+    (root / "mutants-fails").touch()
+    code, calls, results = qualify("sim-brokers", "mutants")
+    equal((code, results), (1, ["passed"] * 4 + ["FAILED"]))
+    ranges = [map(int, re.findall(r"\d+", call)) for call in calls[:4]]
+    equal(len({seed for first, last in ranges for seed in range(first, last + 1)}), 4000, "different seeds")
+    (root / "mutants-fails").unlink()
+    commit("README.md")
+    equal(qualify("sim-brokers", "mutants"), (0, ["mutants"], ["passed"] * 5))
+    commit("broker/b")
+    equal(qualify("--status", "mutants"), (1, [], ["not run"]))
+    (root / "broker/c").touch()
+    equal(qualify("mutants"), (2, [], []))
+
+
+if __name__ == "__main__":
+    report = Report()
+    with tempfile.TemporaryDirectory() as directory:
+        report.run("it resumes until the product changes", it_resumes_until_the_product_changes, Path(directory))
+    sys.exit(report.end())
