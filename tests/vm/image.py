@@ -33,7 +33,9 @@ chroot . systemctl --quiet mask e2scrub_reap.service modprobe@.service getty.tar
 rm -f etc/hostname etc/resolv.conf
 echo '/dev/vda / ext4 defaults 0 1' >etc/fstab
 echo '127.0.0.1 localhost' >etc/hosts
-network() { printf '[Match]\nMACAddress=%s\n[Network]\nAddress=%s/24\nLinkLocalAddressing=no\n' "$1" "$2" >"etc/systemd/network/$2.network"; }
+network() {
+  printf '[Match]\nMACAddress=%s\n[Network]\nAddress=%s/24\nLinkLocalAddressing=no\n' "$1" "$2" >"etc/systemd/network/$2.network"
+}
 network 52:54:00:00:00:00 10.0.2.15
 for n in 1 2 3; do
   network "52:54:00:00:00:0$n" "10.9.0.$n"

@@ -39,20 +39,22 @@ class Machine(contextlib.AbstractContextManager):
 
     def __exit__(self, kind, *_):
         if kind is not None and self.process is not None and self.process.poll() is None:
-            print(self.run("sudo journalctl -n 25 -u 'synod*'; sudo tail -n 25 /var/log/synod/{broker,coordinator}.log", code=None), flush=True)
+            print(self.run("sudo journalctl -n 25 -u 'synod*'; sudo tail -n 25 /var/log/synod/{broker,coordinator}.log", code=None))
         self.cut_power()
         self.scratch.cleanup()
 
     def power_on(self, without=None):
         """`without` is the index of a disk that is missing."""
         (self.path / "console").write_text("")
-        forwards = "".join(f",hostfwd=tcp:127.0.0.1:{outer}-:{inner}" for outer, inner in [(self.ssh_port, 22), *zip(self.ports, self.ports)])
+        ports = {self.ssh_port: 22} | {port: port for port in self.ports}
+        forwards = "".join(f",hostfwd=tcp:127.0.0.1:{outer}-:{inner}" for outer, inner in ports.items())
+        disks = [disk for index, disk in enumerate(self.disks) if index != without]
         self.process = subprocess.Popen([
             "setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere",
             "-m", "2048", "-nodefaults", "-display", "none", "-no-reboot", "-serial", f"file:{self.path}/console",
             "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
             "-append", f"root=/dev/vda console=ttyS0 quiet mitigations=off systemd.hostname={self.name}", "-device", "virtio-rng-pci",
-            *(word for index, disk in enumerate(self.disks) if index != without for word in ("-drive", f"file={disk},format=raw,if=virtio")),
+            *(word for disk in disks for word in ("-drive", f"file={disk},format=raw,if=virtio")),
             "-netdev", f"user,id=outside,restrict=on{forwards}", "-device", "virtio-net-pci,netdev=outside,mac=52:54:00:00:00:00,romfile=",
             "-netdev", f"socket,id=lan,mcast=239.255.9.0:{self.lan},localaddr=127.0.0.1",
             "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:00:0{self.number},romfile="], stdin=subprocess.DEVNULL)

@@ -130,7 +130,8 @@ class Trial:
         records = acknowledged("record", self.rounds[-recent:])
         starts = {("records", partition): offset for _, partition, offset in sorted(records, reverse=True)}
         values = self.read(starts | dict.fromkeys([("compacted", 0), ("transactions", 0), ("transactions", 1)], OFFSET_BEGINNING))
-        lost = [(partition, offset) for number, partition, offset in records if values["records", partition].get(offset) != load.value(number)]
+        lost = [(partition, offset) for number, partition, offset in records
+                if values["records", partition].get(offset) != load.value(number)]
         if lost:
             raise LostRecords(f"{len(lost)} of {len(records)} acknowledged records are lost or changed, first at {lost[0]}")
 

@@ -2,6 +2,7 @@
 import collections
 import dataclasses
 import graphlib
+import itertools
 
 
 @dataclasses.dataclass
@@ -28,7 +29,7 @@ def _offsets(records_of_clients):
 
 
 def _backwards(offsets):
-    return [(key, before, after) for key, seen in offsets.items() for before, after in zip(seen, seen[1:]) if after <= before]
+    return [(key, before, after) for key, seen in offsets.items() for before, after in itertools.pairwise(seen) if after <= before]
 
 
 def _read_cycle(history, writer):
@@ -41,8 +42,8 @@ def _read_cycle(history, writer):
 
 
 def find_anomalies(history, log):
-    """Examples of each kind that occurs. `history` has each client's transactions in their order, and its polls continue each other from the
-    beginning of the topic. `log` is what a consumer reads after all transactions have ended. Kafka allows cycles of writes (G0)."""
+    """Examples of each kind that occurs. `history` has each client's transactions in their order, and its polls continue each other from
+    the beginning of the topic. `log` is what a consumer reads after all transactions have ended. Kafka allows cycles of writes (G0)."""
     writer = {value: index for index, transaction in enumerate(history) for *_, value in transaction.sends}
     sends = [(transaction.client, record) for transaction in history for record in transaction.sends if record[1] is not None]
     polls = [(transaction.client, record) for transaction in history for record in transaction.polls]

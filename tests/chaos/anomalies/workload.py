@@ -29,8 +29,8 @@ class Librdkafka:
     def __init__(self, brokers, topic, partitions, name):
         self.config = {"bootstrap.servers": brokers, "reconnect.backoff.max.ms": 500, "log_level": 0}
         self.topic, self.name, self.producer, self.ended = topic, name, None, set()
-        self.consumer = confluent_kafka.Consumer({**self.config, "group.id": name, "enable.auto.commit": False, "auto.offset.reset": "error",
-                                                  "enable.partition.eof": True})
+        self.consumer = confluent_kafka.Consumer({**self.config, "group.id": name, "enable.auto.commit": False,
+                                                  "auto.offset.reset": "error", "enable.partition.eof": True})
         self.consumer.assign([confluent_kafka.TopicPartition(topic, partition, 0) for partition in range(partitions)])
 
     def restart(self):
