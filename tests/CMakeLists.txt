@@ -20,9 +20,9 @@ endif()
 
 # The two programs without their Kafka side, for the suites with the option ENSEMBLE_ONLY. `--long` runs those on the real programs.
 if(NOT SYNOD_SANITIZER AND NOT SYNOD_LTO)
-  add_executable(synod-coordinator-ensemble-only support/no_kafka_api.cc)
+  add_executable(synod-coordinator-ensemble-only support/no_kafka_api.cc support/no_schema_decoder.cc)
   target_link_libraries(synod-coordinator-ensemble-only PRIVATE synod_allocator)
-  add_executable(synod-ensemble-only support/no_kafka_verbs.cc)
+  add_executable(synod-ensemble-only support/no_kafka_verbs.cc support/no_schema_decoder.cc)
   foreach(program synod-coordinator synod)
     target_link_libraries(${program}-ensemble-only PRIVATE ${program}_main synod_build_version)
     synod_use_profile(${program}-ensemble-only test)

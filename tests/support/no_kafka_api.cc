@@ -3,9 +3,6 @@
 #include <vector>
 
 #include "broker/tools/console/kafka_api.h"
-#include "broker/tools/schemas/decoder_main.h"
-
-void synod::schemas::RunIfDecoderProcess(int /*argc*/, char** /*argv*/) {}
 
 namespace synod::console {
 namespace {

@@ -85,7 +85,8 @@ absl::StatusOr<const Schema*> Registry::Find(const Framed& framed) {
     if (absl::IsUnavailable(status)) outage_ = status;
     return status;
   }
-  if ((cached_bytes_ += BytesOf(schema)) > kMaxCachedBytes) {
+  cached_bytes_ += BytesOf(schema);
+  if (cached_bytes_ > kMaxCachedBytes) {
     schemas_.clear();
     cached_bytes_ = BytesOf(schema);
   }
