@@ -1,5 +1,6 @@
 """Writes to one coordinator and one broker until it is killed, and prints each acknowledgement as a line of JSON.
 Usage: ZOOKEEPER_ADDRESS KAFKA_ADDRESS ROUND. Every value is a number that is higher than those of earlier rounds."""
+import contextlib
 import itertools
 import json
 import os
@@ -8,7 +9,7 @@ import sys
 import threading
 import time
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from kazoo.client import KazooClient
 
 PARTITIONS, KEYS, TRANSACTIONAL_ID, GROUP = 8, 20, "transfers", "counter"
@@ -64,9 +65,10 @@ def transactions(config, numbers):
 def offsets(config, numbers):
     consumer = Consumer({**config, "group.id": GROUP, "enable.auto.commit": False})
     for number in numbers:
-        done, = consumer.commit(offsets=[TopicPartition("records", 0, number)], asynchronous=False)
-        if done.error is None:
-            report("offset", number)
+        with contextlib.suppress(KafkaException):  # not acknowledged, as while the group is being loaded
+            done, = consumer.commit(offsets=[TopicPartition("records", 0, number)], asynchronous=False)
+            if done.error is None:
+                report("offset", number)
         time.sleep(0.05)
 
 

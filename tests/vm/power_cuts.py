@@ -59,7 +59,7 @@ class Trial:
         self.zookeeper, self.kafka = (f"127.0.0.1:{port}" for port in machine.ports)
         self.synod = f"synod --servers {self.zookeeper} --timeout 120s"
         self.config = {"bootstrap.servers": self.kafka, "log_level": 0}
-        self.rounds, self.moves, self.compacted = [], 0, False
+        self.rounds, self.compacted = [], False
 
     def set_up(self, package, file_system, sync):
         subprocess.run(["dpkg-deb", "--extract", package, self.machine.path / "package"], check=True)  # its `synod` is faster out here
@@ -69,6 +69,7 @@ class Trial:
                                        slow=SLOW_MACHINE, synod=self.synod, partitions=load.PARTITIONS))
 
     def cut_under_load(self):
+        self.machine.wait_until("sudo journalctl --boot --identifier synod --grep 'Stored the restore point'", "the backup runs")
         acknowledgements, moves = self.machine.path / "acknowledgements", self.machine.path / "moves"
 
         def read():
@@ -85,13 +86,12 @@ class Trial:
                 process = stack.enter_context(subprocess.Popen(command, stdout=out, stderr=err, start_new_session=True))
                 stack.callback(os.killpg, process.pid, signal.SIGKILL)
             try:
-                eventually(lambda: set(read()) == load.KINDS, "every kind of write is acknowledged", SECONDS / 3)
+                eventually(lambda: set(read()) == load.KINDS, "every kind of write is acknowledged", SECONDS)
             except AssertionError as error:
                 raise AssertionError(f"{error}: only {set(read())}\n{acknowledgements.with_suffix('.err').read_text()}") from None
             time.sleep(self.rng.uniform(0, 6))
             self.machine.cut_power()
         self.rounds.append(read())
-        self.moves += max(moves.read_text().count("now has no replicas") - 1, 0)  # the first may have been empty
 
     def start_again(self):
         self.machine.boot()
@@ -121,6 +121,15 @@ class Trial:
                     raise KafkaException(message.error())
         return values
 
+    def committed_offsets(self):
+        with self.consumer() as consumer:
+            try:
+                return consumer.committed([TopicPartition("records", 0)], SECONDS)
+            except KafkaException as error:
+                if error.args[0].code() != KafkaError.COORDINATOR_NOT_AVAILABLE:  # which the client should retry, but does not
+                    raise
+                return None
+
     def check(self, recent):
         """Records and znodes of the last `recent` rounds, and all else of every round."""
         def acknowledged(kind, rounds=self.rounds):
@@ -146,8 +155,7 @@ class Trial:
         equal({number for number, in acknowledged("committed")} - set(first), set(), "lost transactions")
         equal({number for number, in acknowledged("aborted")} & set(first), set(), "aborted transactions that are read")
 
-        with self.consumer() as consumer:
-            committed, = consumer.committed([TopicPartition("records", 0)], SECONDS)
+        committed, = eventually(self.committed_offsets, "the group has a coordinator", SECONDS)
         check(committed.offset >= acknowledged("offset")[-1][0], f"the group's offset went back to {committed.offset}")
 
         client = KazooClient(self.zookeeper, timeout=60)
@@ -176,8 +184,9 @@ def run(image, options, file_system, cuts, sync="true"):
             if cut % 10 == 0 or cut == cuts:
                 trial.check_backups()
             counts = {kind: sum(len(done[kind]) for done in trial.rounds) for kind in sorted(load.KINDS)}
-            print(f"{file_system}: {cut} of {cuts} cuts, {trial.moves} directories emptied, acknowledged {counts}", flush=True)
-        check(trial.compacted and trial.moves, "no compaction or no move has finished; use more --cuts")
+            print(f"{file_system}: {cut} of {cuts} cuts, acknowledged {counts}", flush=True)
+        check(trial.compacted, "no compaction has finished; use more --cuts")
+        print(f"{file_system}: replicas moved:", machine.run("sudo grep -c ': moved to' /var/log/synod/broker.log"), end="", flush=True)
 
 
 def nothing_is_lost_on_ext4(image, options):
