@@ -250,7 +250,7 @@ def leaders_are_elected(state):
     until(state, "/topic", lambda body: body["partitions"][index]["leader"] is None, name="pair")
     browser.open(state.server, "/ui/brokers")
     labelled = f"Without a leader: pair/{index} Under-replicated: one/0"
-    browser.wait(lambda: labelled in " ".join(browser.texts("region", "Health")[0].split()), "each list has a label")
+    browser.wait(lambda: labelled in " ".join(" ".join(browser.texts("region", "Health")).split()), "each list has a label")
     second.start().wait_ready()
     until(state, "/brokers", lambda body: body["brokers"][1]["online"])
     state.synod("topic", "elect", "--unclean", code=2)
