@@ -290,6 +290,7 @@ void SimBroker::OnDiskReport(const broker::cluster::DiskReport& report) {
     if (is == "offline") {
       ++counts_.offline;
       if (!volume->may_fail()) Fail(absl::InternalError(volume->path() + " is offline without a fault (B23)"));
+      volume->OnOffline();
     } else if (was == "offline") {
       ++counts_.reopened;
       volume->OnReopened();

@@ -70,7 +70,8 @@ broker::log::Volume SimVolume::Attach(World* world, const Pace* pace, Executor* 
   threads_ = std::make_unique<Threads>(this, world, pace);
   threads_->loop = loop;
   threads_->synced = std::move(synced);
-  may_fail_ = failing() || disk_->will_fail();
+  fault_unreported_ = disk_->will_fail();
+  may_fail_ = failing() || fault_unreported_;
   // Small files, so that they are reused often. With one file there is no write-ahead log.
   const uint64_t file_bytes = uint64_t{1024} << random_.Below(4);
   const broker::log::WalOptions wal{file_bytes * random_.Between(1, 8), file_bytes, random_.Next()};
@@ -120,11 +121,11 @@ void SimVolume::Calm() {
 }
 
 void SimVolume::FailOnce(uint64_t skip) {
-  may_fail_ = true;
+  may_fail_ = fault_unreported_ = true;
   random_.OneIn(2) ? disk_->FailSync(Fault::kIo, skip) : disk_->FailWrite(Fault::kIo, skip);
 }
 
-void SimVolume::OnReopened() { may_fail_ = failing() || abandoned_ || disk_->will_fail(); }
+void SimVolume::OnReopened() { may_fail_ = failing() || abandoned_ || fault_unreported_; }
 
 absl::Status SimVolume::status() const {
   return abandoned_ ? absl::DeadlineExceededError(path_ + ": a call was abandoned") : absl::OkStatus();

@@ -50,6 +50,8 @@ class SimVolume final : private broker::log::StallGuard {
   void FailOnce(uint64_t skip);
   // Acknowledged records do not fit into their segments, which is the one way for a full disk to be offline (B12).
   void OnReplayWithoutRoom() { may_fail_ = true; }
+  // The broker has reported the directory offline, which accounts for a fault of FailOnce that was met.
+  void OnOffline() { fault_unreported_ = disk_->will_fail(); }
   // The broker has brought the directory online again, so earlier faults explain no further failure.
   void OnReopened();
 
@@ -84,6 +86,7 @@ class SimVolume final : private broker::log::StallGuard {
   bool calm_ = false;
   bool abandoned_ = false;
   bool may_fail_ = false;
+  bool fault_unreported_ = false;  // of FailOnce: a thread can meet it before a reopening, and say so afterwards
 };
 
 }  // namespace synod::sim
