@@ -6,6 +6,7 @@
 #   services      one machine: installation, logs, a second disk, reboots, upgrade and removal
 #   runbooks      three machines: the production checklist, as written
 #   container     the image under podman
+#   kubernetes    the Helm chart on one node: traffic, a rolling upgrade, deleted pods and volumes. It needs micromamba on PATH
 #   power-cuts    kills a loaded machine --cuts times (default 100), half each on ext4 and XFS
 #   machines      starts three machines, prints how to log in, and waits for Ctrl-C
 # --package: test this file instead of building one. --old-package: upgrade from this file instead of building release 0.3.

@@ -7,18 +7,28 @@ from tests.vm.machine import Machine
 from tests.vm.services import LOCAL, check_data, fill
 
 CONTAINERFILE = "scripts/packaging/Containerfile"
+_, BUILD, *RUNS = read_page("install.md")["Container"][0].splitlines()
+
+
+def import_base(machine, packages):
+    machine.copy(images.container_base(packages), "base.tar")
+    machine.run("sudo podman import base.tar docker.io/library/debian:12-slim; rm base.tar")
+
+
+def build(machine, package):
+    """The image is localhost/synod."""
+    machine.copy(ROOT / CONTAINERFILE, CONTAINERFILE)
+    machine.copy(package, f"build/packages/{package.name}")
+    machine.run(f"sudo {BUILD}; rm -r build")
 
 
 def the_image_serves_and_keeps_its_data(image, options):
-    _, build, *runs = read_page("install.md")["Container"][0].splitlines()
     with Machine(image) as machine:
         machine.boot()
-        machine.copy(images.container_base(options.package), "base.tar")
-        machine.copy(ROOT / CONTAINERFILE, CONTAINERFILE)
-        machine.copy(options.package, f"build/packages/{options.package.name}")
-        machine.run(f"sudo podman import base.tar docker.io/library/debian:12-slim; sudo {build}")
+        import_base(machine, [options.package])
+        build(machine, options.package)
         for first in True, False:
-            coordinator, broker = (machine.run(f"sudo {line}").strip() for line in runs)
+            coordinator, broker = (machine.run(f"sudo {line}").strip() for line in RUNS)
             synod = f"sudo podman exec -i {broker} {LOCAL}"
             machine.wait_until("curl --fail --silent 127.0.0.1:8090/ready", "the broker is ready")
             if first:

@@ -9,7 +9,7 @@ from tests import ROOT
 
 HOSTS = range(1, 4)
 SYSTEM = ("linux-image-cloud-amd64 systemd-sysv udev dbus kmod sudo openssh-server jq logrotate e2fsprogs xfsprogs zstd "
-          "podman crun iptables").split()
+          "podman crun iptables containerd runc containernetworking-plugins catatonit iproute2").split()
 # The user `ops` may use sudo, and log in to every machine.
 CUSTOMIZE = r"""set -e
 cd "$1"
@@ -26,7 +26,8 @@ mkdir -p etc/systemd/system/ssh.service.d
 printf '[Service]\nExecStartPost=sh -c "echo ssh is ready >/dev/ttyS0"\n' >etc/systemd/system/ssh.service.d/announce.conf
 chroot . systemctl --quiet enable systemd-networkd
 # Each unit costs about a second of every boot.
-rm -f etc/systemd/system/*.wants/podman* etc/systemd/system/*.wants/cni* etc/systemd/system/timers.target.wants/*
+rm -f etc/systemd/system/*.wants/podman* etc/systemd/system/*.wants/cni* etc/systemd/system/*.wants/containerd* \
+  etc/systemd/system/timers.target.wants/*
 chroot . systemctl --quiet mask e2scrub_reap.service modprobe@.service getty.target serial-getty@.service systemd-logind.service \
   systemd-network-generator.service systemd-pstore.service systemd-binfmt.service systemd-update-utmp.service \
   systemd-update-utmp-runlevel.service sys-kernel-debug.mount sys-kernel-tracing.mount dev-hugepages.mount kmod-static-nodes.service
@@ -91,13 +92,13 @@ def machine_image(packages):
         bootstrap(tree, wanted, *(f"--{name}-hook={directory / name}" for name in hooks))
         for name, file in ("kernel", "vmlinuz"), ("initrd", "initrd.img"), ("key", "home/ops/.ssh/id_ed25519"):
             shutil.copy(tree / file, directory / name)
-        subprocess.run(["/sbin/mkfs.ext4", "-q", "-d", tree, directory / "disk", "6G"], stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(["/sbin/mkfs.ext4", "-q", "-d", tree, directory / "disk", "12G"], stdout=subprocess.DEVNULL, check=True)
         shutil.rmtree(tree)
 
     return cached("machine", wanted, make)
 
 
-def container_base(package):
+def container_base(packages):
     """Stands in for debian:12-slim. It has what the Containerfile would download."""
-    wanted = [*dependencies([package]), "libsasl2-modules-gssapi-mit"]
+    wanted = [*dependencies(packages), "libsasl2-modules-gssapi-mit"]
     return cached("container", wanted, lambda directory: bootstrap(directory / "base.tar", wanted)) / "base.tar"

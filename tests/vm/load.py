@@ -1,5 +1,5 @@
-"""Writes to one coordinator and one broker until it is killed, and prints each acknowledgement as a line of JSON.
-Usage: ZOOKEEPER_ADDRESS KAFKA_ADDRESS ROUND. Every value is a number that is higher than those of earlier rounds."""
+"""Writes to coordinators and brokers until it is killed, and prints each acknowledgement as a line of JSON.
+Usage: ZOOKEEPER_ADDRESS KAFKA_ADDRESS ROUND PAUSE_SECONDS. Every value is a number that is higher than those of earlier rounds."""
 import contextlib
 import itertools
 import json
@@ -11,6 +11,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss, SessionExpiredError
 
 PARTITIONS, KEYS, TRANSACTIONAL_ID, GROUP = 8, 20, "transfers", "counter"
 KINDS = {"znode", "record", "compacted", "committed", "aborted", "offset"}
@@ -29,8 +30,9 @@ def znodes(address, numbers):
     client = KazooClient(address, timeout=60)
     client.start(600)
     for number in numbers:
-        client.create(f"/load/{number}", str(number).encode(), makepath=True)
-        report("znode", number)
+        with contextlib.suppress(ConnectionLoss, SessionExpiredError):  # not acknowledged
+            client.create(f"/load/{number}", str(number).encode(), makepath=True)
+            report("znode", number)
 
 
 def records(config, numbers):
@@ -47,7 +49,7 @@ def records(config, numbers):
 
 
 def transactions(config, numbers):
-    producer = Producer({**config, "transactional.id": TRANSACTIONAL_ID})
+    producer = Producer({**config, "transactional.id": TRANSACTIONAL_ID, "transaction.timeout.ms": 600_000})
     producer.init_transactions()
     for number in numbers:
         producer.begin_transaction()
@@ -72,10 +74,15 @@ def offsets(config, numbers):
         time.sleep(0.05)
 
 
-def main(zookeeper, kafka, round_number):
+def main(zookeeper, kafka, round_number, pause):
+    def numbers():
+        for number in itertools.count(int(round_number) * 1_000_000):
+            yield number
+            time.sleep(float(pause))
+
     config = {"bootstrap.servers": kafka, "log_level": 0}
     for work, target in (znodes, zookeeper), (records, config), (transactions, config), (offsets, config):
-        threading.Thread(target=work, args=(target, itertools.count(int(round_number) * 1_000_000))).start()
+        threading.Thread(target=work, args=(target, numbers())).start()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 """A virtual machine, and commands on it over SSH."""
 import contextlib
+import os
 import shlex
+import signal
 import socket
 import subprocess
 import tempfile
@@ -18,13 +20,25 @@ def free_port(kind=socket.SOCK_STREAM):
         return probe.getsockname()[1]
 
 
+@contextlib.contextmanager
+def in_background(command, output):
+    """Its standard error goes to `output` with the suffix .err."""
+    with (output.open("wb") as out, output.with_suffix(".err").open("wb") as err,
+          subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdout=out, stderr=err, start_new_session=True) as process):
+        try:
+            yield
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+
+
 class Machine(contextlib.AbstractContextManager):
     """`disks` are empty, and appear as /dev/vdb and so on. `ports` are forwarded from the same ports of this machine's loopback.
-    Machines with the same `lan`, a UDP port, reach each other."""
+    Machines with the same `lan`, a UDP port, reach each other. A `large` one has two processors and 6 GB, not one and 2 GB."""
 
-    def __init__(self, image, number=1, disks=0, ports=(), lan=None):
+    def __init__(self, image, number=1, disks=0, ports=(), lan=None, large=False):
         self.image, self.number, self.name, self.ports = image, number, f"host{number}", ports
         self.lan, self.ssh_port, self.process = lan or free_port(socket.SOCK_DGRAM), free_port(), None
+        self.size = ["-smp", "2", "-m", "6144"] if large else ["-m", "2048"]
         self.scratch = tempfile.TemporaryDirectory(prefix="synod-vm-", dir="/var/tmp")
         self.path = Path(self.scratch.name)
         self.disks = [self.path / f"disk{index}" for index in range(disks + 1)]
@@ -51,7 +65,7 @@ class Machine(contextlib.AbstractContextManager):
         disks = [disk for index, disk in enumerate(self.disks) if index != without]
         self.process = subprocess.Popen([
             "setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere",
-            "-m", "2048", "-nodefaults", "-display", "none", "-no-reboot", "-serial", f"file:{self.path}/console",
+            *self.size, "-nodefaults", "-display", "none", "-no-reboot", "-serial", f"file:{self.path}/console",
             "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
             "-append", f"root=/dev/vda console=ttyS0 quiet mitigations=off systemd.hostname={self.name}", "-device", "virtio-rng-pci",
             *(word for disk in disks for word in ("-drive", f"file={disk},format=raw,if=virtio")),

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.harness.report import Report
-from tests.vm import container, power_cuts, services
+from tests.vm import chart, container, power_cuts, services
 from tests.vm.image import machine_image
 
 PREVIOUS_RELEASE = "17b6a54b"
@@ -20,6 +20,7 @@ SUITES = {
                  services.the_previous_release_is_upgraded],
     "runbooks": [services.the_production_checklist_works_as_written],
     "container": [container.the_image_serves_and_keeps_its_data],
+    "kubernetes": [chart.the_chart_is_upgraded_and_loses_pods_under_load],
     "power-cuts": [power_cuts.nothing_is_lost_on_ext4, power_cuts.nothing_is_lost_on_xfs, power_cuts.records_are_lost_without_syncs],
 }
 
@@ -58,7 +59,7 @@ def main():
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     options.package = options.package or build_package(ROOT)
     tests = [test for suite in options.suites for test in SUITES.get(suite, []) if options.only in test.__name__]
-    if services.the_previous_release_is_upgraded in tests:
+    if {services.the_previous_release_is_upgraded, *SUITES["kubernetes"]} & set(tests):
         options.old_package = options.old_package or build_package(previous_release())
     image = machine_image(filter(None, [options.package, options.old_package]))
     if "machines" in options.suites:
