@@ -142,6 +142,8 @@ std::vector<std::string> RealCluster::Variables(int id, const RealClusterOptions
       if (other != id) absl::StrAppend(&variables.back(), peer_port, ":", options.route(id, other, peer_port), ",");
     }
   }
+  // The loader would only warn, and the faults would have no effect.
+  for (const std::string& library : libraries) SYNOD_CHECK(fs::exists(library)) << library << " is missing; build it";
   if (!libraries.empty()) variables.push_back("LD_PRELOAD=" + absl::StrJoin(libraries, ":"));
   return variables;
 }

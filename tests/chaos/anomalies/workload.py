@@ -69,7 +69,8 @@ class Librdkafka:
 
 class Java:
     def __init__(self, brokers, topic, partitions, name):
-        self.driver, self.topic, self.partitions, self.name = drivers.Driver(name, [*JAVA, brokers]), topic, partitions, name
+        self.topic, self.partitions, self.name = topic, partitions, name
+        self.driver = drivers.Driver(name, ["setpriv", "--pdeathsig", "KILL", *JAVA, brokers])
 
     def step(self, step, **what):
         return self.driver.ask("transact", producer=self.name, step=step, **what)

@@ -25,7 +25,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr int kBrokers = 3;
-constexpr uint64_t kBrokerDisk = uint64_t{256} << 20;  // bytes
 constexpr char kFillBrokerDisk[] = "broker-fill-disk";
 
 // Brokers in the network, where the servers are 1 to 6; what one of them hears of the others comes from kPeers.
@@ -74,7 +73,7 @@ std::vector<std::string> BrokerCluster::Kinds() {
 }
 
 BrokerCluster::BrokerCluster(const RealCluster& cluster, Network* network, std::string directory,
-                             const std::vector<std::string>& kinds, uint64_t seed)
+                             const std::vector<std::string>& kinds, uint64_t disk_bytes, uint64_t seed)
     : cluster_(cluster),
       network_(network),
       directory_(std::move(directory)),
@@ -84,7 +83,7 @@ BrokerCluster::BrokerCluster(const RealCluster& cluster, Network* network, std::
       with_two_disks_((bad_ + 1) % kBrokers),
       deck_(kinds),
       truth_(ReaderOf(cluster)) {
-  auto disk = SmallDisk::Mount(data_of(bad_), kBrokerDisk);
+  auto disk = SmallDisk::Mount(data_of(bad_), disk_bytes);
   if (disk.ok()) {
     disk_ = *std::move(disk);
   } else {

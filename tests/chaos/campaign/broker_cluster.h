@@ -25,7 +25,7 @@ class BrokerCluster {
   // Writes their configuration below `directory` and starts them; they may not serve yet. They meet the ensemble and
   // each other by `network`. `kinds`: the faults that come, of Kinds.
   BrokerCluster(const RealCluster& cluster, Network* network, std::string directory,
-                const std::vector<std::string>& kinds, uint64_t seed);
+                const std::vector<std::string>& kinds, uint64_t disk_bytes, uint64_t seed);
 
   // host:port,host:port of all, for Kafka's clients.
   std::string bootstrap() const;

@@ -26,7 +26,6 @@ namespace {
 
 // After the last fault was mended every client must have been served within it.
 constexpr absl::Duration kServedWithin = absl::Seconds(30);
-constexpr uint64_t kSmallDisk = uint64_t{256} << 20;  // bytes
 // What one fault takes in a campaign that has time. A shorter one hurries.
 constexpr absl::Duration kFaultWithRest = absl::Seconds(4);
 // How much longer than asked for it may take until every kind came.
@@ -67,6 +66,9 @@ class Campaign {
   }
 
  private:
+  // The size of a disk that a fault fills. The loads delete no records, and must not fill it themselves.
+  uint64_t disk_bytes() const { return static_cast<uint64_t>(256 + 8 * absl::ToInt64Minutes(options_.length)) << 20; }
+
   absl::Status Start() {
     RealClusterOptions cluster;
     cluster.servers = options_.servers;
@@ -80,7 +82,7 @@ class Campaign {
     cluster.own_wall_clocks = true;
     cluster.spare_server = true;
     bad_disk_.server = static_cast<int>(random_.Between(1, static_cast<uint64_t>(options_.servers)));
-    auto disk = SmallDisk::Mount(absl::StrCat(cluster.directory, "/server-", bad_disk_.server, "/data"), kSmallDisk);
+    auto disk = SmallDisk::Mount(absl::StrCat(cluster.directory, "/server-", bad_disk_.server, "/data"), disk_bytes());
     if (disk.ok()) {
       disk_ = *std::move(disk);
       bad_disk_.disk = disk_.get();
@@ -106,7 +108,7 @@ class Campaign {
         RegisterLoad, ZooKeeperRegisterLoad, ElementsLoad, LockLoad, EphemeralLoad, WatchLoad, AppendLoad, QueueLoad};
     if (options_.brokers) {
       brokers_ = std::make_unique<BrokerCluster>(*cluster_, &network_, cluster.directory,
-                                                 Common(kinds_, BrokerCluster::Kinds()), random_.Next());
+                                                 Common(kinds_, BrokerCluster::Kinds()), disk_bytes(), random_.Next());
       load.brokers = brokers_->bootstrap();
       if (options_.secure) {
         SYNOD_RETURN_IF_ERROR(brokers_->WaitServing());
