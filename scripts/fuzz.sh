@@ -17,6 +17,9 @@ jobs=2
 deep=" connection peer_message snapshot commands coordinator_log kafka_request kafka_response record_batch partition_log grpc_session "
 build=build/fuzz
 
+# Several runs may start at once, and only one may build.
+exec 9<scripts/fuzz.sh
+flock 9
 scripts/packages.sh build tests fuzzers
 # CMake cannot change a tree's compiler. The inputs that earlier runs found stay.
 grep -qs 'CMAKE_CXX_COMPILER:.*clang++-19$' "$build/CMakeCache.txt" || rm -rf "$build"/{CMakeCache.txt,CMakeFiles,build.ninja}
@@ -29,6 +32,7 @@ if ! {
   echo "0 passed, 1 failed"
   exit 1
 fi
+flock --unlock 9
 
 # Runs one; its log says how it ended.
 run_target() {

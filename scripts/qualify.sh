@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every long check that a release needs, as root, and prints one table. On two cores that takes more than a day. Run it again after an
+# Runs every long check that a release needs, as root, and prints one table. On two cores that takes most of a day. Run it again after an
 # interruption or a failure: a check that has passed is not repeated until the product changes, and a failed search gets new seeds.
 #   scripts/qualify.sh [CHECK...]    only the checks whose names begin with a CHECK
 #   scripts/qualify.sh --status      only print the table
@@ -27,12 +27,13 @@ names=() commands=()
 check() { names+=("$1") commands+=("$2"); }
 check tests 'scripts/test.sh --long'
 for release in tests/compatibility/releases/*/number; do check "upgrade-$(<"$release")" "scripts/upgrade.sh --from $(<"$release")"; done
-for suite in services runbooks container power-cuts; do check "vm-$suite" "scripts/vm.sh --seed SEED $suite"; done
+for suite in services runbooks container kubernetes power-cuts; do check "vm-$suite" "scripts/vm.sh --seed SEED $suite"; done
 # In parts, so that an interruption costs little.
 for part in {1..4}; do
   check "sim-ensemble-$part" 'scripts/sim.sh --seeds SEED..SEED+2499'
   check "sim-brokers-$part" 'scripts/sim.sh --brokers --seeds SEED..SEED+999'
 done
+check sim-links 'scripts/sim.sh --links --seeds SEED..SEED+199'
 check chaos-ensemble 'env SYNOD_CORES=8 scripts/chaos.sh --minutes 60 --seed SEED'
 check chaos-brokers 'env SYNOD_CORES=8 scripts/chaos.sh --minutes 60 --seed SEED --anomalies'
 # fuzz.sh divides its time between two jobs, so one target gets ten minutes.
@@ -47,17 +48,34 @@ for index in "${!names[@]}"; do
 done
 ((${#chosen[@]} > 0)) || { echo "qualify.sh: no check begins with $*; scripts/qualify.sh --status lists them" >&2; exit 2; }
 
-trap 'exit 130' INT TERM
-for index in "${chosen[@]}"; do
-  result=$results/${names[index]}
-  if ! $run || grep -qs '^passed' "$result"; then continue; fi
-  seed=$(($(date +%s) * 1000000 + index * 10000)) command=${commands[index]} started=$SECONDS outcome=passed
+# run_check RESULT_FILE FIRST_SEED COMMAND
+# shellcheck disable=SC2317  # xargs calls it
+run_check() {
+  local result=$1 seed=$2 command=$3 outcome=passed words
+  trap 'exit 255' INT TERM  # an interrupted check has no result, and xargs starts no other
   if [[ $command =~ SEED\+([0-9]+) ]]; then command=${command/"${BASH_REMATCH[0]}"/$((seed + BASH_REMATCH[1]))}; fi
   read -ra words <<<"${command/SEED/$seed}"
   echo "qualify.sh: ${words[*]}" >&2
   "${words[@]}" >"$result.log" 2>&1 || outcome=FAILED
-  printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS - started + 59) / 60)) "${words[*]}" >"$result"
-done
+  printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS + 59) / 60)) "${words[*]}" >"$result"
+}
+export -f run_check
+
+# run_checks JOBS PATTERN: the chosen checks that match and have not passed.
+run_checks() {
+  local index
+  for index in "${chosen[@]}"; do
+    if [[ ! ${names[index]} =~ ^($2) ]] || grep -qs '^passed' "$results/${names[index]}"; then continue; fi
+    printf '%s\0' "$results/${names[index]}" $(($(date +%s) * 10000000 + index * 10000)) "${commands[index]}"
+  done | xargs --null --no-run-if-empty --max-args 3 --max-procs "$1" bash -c 'run_check "$@"' bash
+}
+
+if $run; then
+  # The searches come first, because a repair of the product discards all results. Each of them needs one core.
+  run_checks "$(nproc)" sim-
+  run_checks "$(nproc)" fuzz-
+  run_checks 1 'tests|upgrade-|vm-|chaos-|mutants'
+fi
 
 code=0
 printf 'Commit %s\n%-28s %-8s %7s  %s\n' "$commit" CHECK RESULT MINUTES COMMAND

@@ -24,7 +24,8 @@ while (($# > 0)); do
     *) arguments+=("$1"); shift ;;
   esac
 done
-scripts/build.sh release synod-sim >&2
+# Several searches may start at once.
+flock scripts/sim.sh scripts/build.sh release synod-sim >&2
 [[ -n $hours ]] || exec build/release/bin/synod-sim "${arguments[@]}"
 
 # The time is in the seed, so that each run has its own. Half of the cores run brokers, one of them at least.
