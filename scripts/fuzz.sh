@@ -41,8 +41,8 @@ run_target() {
   local megabytes=64
   # Where records unpack: zstd makes a window of up to 128 MB because a frame says so, as slow compressors' frames do.
   case $target in record_batch | partition_log) megabytes=320 ;; esac
-  rm -rf "$crashes"
   mkdir -p "$found" "$crashes" "$build/logs"
+  find "$crashes" -type f -exec mv -t "$found" {} +  # a crash is replayed until it is repaired
   # A client's largest frame is longer; what is told apart is told apart by far less. Memory is bounded: a length that is believed shows.
   if SYNOD_FUZZ_TARGET=$target "$build/bin/fuzz" -max_total_time="$share" -max_len=4096 -timeout=10 -rss_limit_mb=1024 \
     -malloc_limit_mb="$megabytes" -artifact_prefix="$crashes/" -print_final_stats=1 "$found" "tests/fuzz/corpus/$target" >"$log" 2>&1; then

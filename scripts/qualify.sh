@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs every long check that a release needs, as root, and prints one table. On two cores that takes most of a day. Run it again after an
-# interruption or a failure: a check that has passed is not repeated until the product changes, and a failed search gets new seeds.
+# interruption or a failure: a check that has passed is not repeated until the product changes, and one that has failed is repeated
+# with the same seeds. A skip is a failure. It needs micromamba on PATH, and the whole git history.
 #   scripts/qualify.sh [CHECK...]    only the checks whose names begin with a CHECK
 #   scripts/qualify.sh --status      only print the table
 # The logs are in run/qualify. The exit code is 0 if all the chosen checks have passed.
@@ -13,12 +14,20 @@ case "${1:-}" in
   -h | --help) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; exit 0 ;;
   --status) run=false; shift ;;
 esac
-product=(CMakeLists.txt coordinator broker proto scripts/cmake scripts/packaging)
-if [[ -n $(git status --porcelain -- "${product[@]}") ]]; then
-  echo "qualify.sh: the product has uncommitted changes, and results belong to a commit; commit or stash them" >&2
+# The last commit that changed the product.
+product_commit() {
+  local product=(CMakeLists.txt coordinator broker proto scripts/{cmake,packaging,build.sh,cluster.sh,package.sh})
+  if [[ -n $(git status --porcelain -- "${product[@]}") ]]; then
+    echo "qualify.sh: the product has uncommitted changes, and results belong to a commit; commit or stash them" >&2
+    return 2
+  fi
+  git log -1 --format=%h -- "${product[@]}"
+}
+commit=$(product_commit)
+if $run && (($# == 0)) && ! { ((EUID == 0)) && command -v micromamba >/dev/null; }; then
+  echo "qualify.sh: the tests and the virtual machines need root, and micromamba on PATH; provide both, or name other checks" >&2
   exit 2
 fi
-commit=$(git log -1 --format=%h -- "${product[@]}")
 results=run/qualify/$commit
 mkdir -p "$results"
 
@@ -51,22 +60,31 @@ done
 # run_check RESULT_FILE FIRST_SEED COMMAND
 # shellcheck disable=SC2317  # xargs calls it
 run_check() {
-  local result=$1 seed=$2 command=$3 outcome=passed words
+  local result=$1 seed=$2 command=$3 outcome=passed note='' words
   trap 'exit 255' INT TERM  # an interrupted check has no result, and xargs starts no other
+  # Otherwise a rare fault would pass on the second try.
+  [[ ! -f $result.failed-seed ]] || seed=$(<"$result.failed-seed") note="  (see $result.failures)"
   if [[ $command =~ SEED\+([0-9]+) ]]; then command=${command/"${BASH_REMATCH[0]}"/$((seed + BASH_REMATCH[1]))}; fi
   read -ra words <<<"${command/SEED/$seed}"
   echo "qualify.sh: ${words[*]}" >&2
   "${words[@]}" >"$result.log" 2>&1 || outcome=FAILED
-  printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS + 59) / 60)) "${words[*]}" >"$result"
+  if [[ $(tail -n 1 "$result.log") =~ [1-9][0-9]*\ skipped ]]; then outcome=FAILED; fi
+  [[ $(product_commit) == "$commit" ]] || { echo "qualify.sh: the product is no longer that of $commit; start again" >&2; exit 255; }
+  if [[ $outcome == FAILED ]]; then
+    echo "$seed" >"$result.failed-seed"
+    cat "$result.log" >>"$result.failures"
+  fi
+  printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS + 59) / 60)) "${words[*]}$note" >"$result"
 }
-export -f run_check
+export -f run_check product_commit
+export commit
 
 # run_checks JOBS PATTERN: the chosen checks that match and have not passed.
 run_checks() {
   local index
   for index in "${chosen[@]}"; do
     if [[ ! ${names[index]} =~ ^($2) ]] || grep -qs '^passed' "$results/${names[index]}"; then continue; fi
-    printf '%s\0' "$results/${names[index]}" $(($(date +%s) * 10000000 + index * 10000)) "${commands[index]}"
+    printf '%s\0' "$results/${names[index]}" $(($(date +%s%2N) * 10000000 + index * 10000)) "${commands[index]}"
   done | xargs --null --no-run-if-empty --max-args 3 --max-procs "$1" bash -c 'run_check "$@"' bash
 }
 

@@ -26,22 +26,31 @@ def it_resumes_until_the_product_changes(root):
     (root / "tests/compatibility/releases/a/number").write_text("0.1")
     shutil.copy(ROOT / "scripts/qualify.sh", root / "scripts")
     for name in "sim", "mutants":
-        (root / f"scripts/{name}.sh").write_text(f'#!/bin/sh\necho {name} "$@" >>calls\ntest ! -e {name}-fails\n')
+        (root / f"scripts/{name}.sh").write_text(f'#!/bin/sh\necho {name} "$@" >>calls\ntest ! -e {name}-does || . ./{name}-does\n')
         (root / f"scripts/{name}.sh").chmod(0o755)
     subprocess.run(["git", "init"], cwd=root, capture_output=True, check=True)
     commit("broker/a")
 
-    (root / "mutants-fails").touch()
+    (root / "mutants-does").write_text("exit 1")
     code, calls, results = qualify("sim-brokers", "mutants")
     equal((code, results), (1, ["passed"] * 4 + ["FAILED"]))
     ranges = [map(int, re.findall(r"\d+", call)) for call in calls[:4]]
     equal(len({seed for first, last in ranges for seed in range(first, last + 1)}), 4000, "different seeds")
-    (root / "mutants-fails").unlink()
+    (root / "mutants-does").unlink()
     commit("README.md")
     equal(qualify("sim-brokers", "mutants"), (0, ["mutants"], ["passed"] * 5))
     commit("broker/b")
     equal(qualify("--status", "mutants"), (1, [], ["not run"]))
-    (root / "broker/c").touch()
+
+    (root / "sim-does").write_text("echo 3 passed, 0 failed, 1 skipped")
+    code, calls, results = qualify("sim-links")
+    equal((code, results), (1, ["FAILED"]), "a skip")
+    (root / "sim-does").unlink()
+    equal(qualify("sim-links"), (0, calls, ["passed"]), "the seeds of a failure are repeated")
+    equal([log.read_text() for log in root.glob("run/qualify/*/sim-links.failures")], ["3 passed, 0 failed, 1 skipped\n"])
+
+    (root / "mutants-does").write_text("touch broker/c")
+    equal(qualify("mutants")[1:], (["mutants"], []), "a change during a check")
     equal(qualify("mutants"), (2, [], []))
 
 
