@@ -3,7 +3,7 @@ import json
 import subprocess
 import time
 
-from tests.harness.report import check, equal, eventually
+from tests.harness.report import check, eventually
 from tests.vm import container
 from tests.vm.kubernetes import Kubernetes
 from tests.vm.machine import SECONDS, Machine, free_port
@@ -49,7 +49,6 @@ class Release:
         def ready():
             pods = json.loads(self.kubectl("get", "pods", "--output", "json"))["items"]
             statuses = {pod["metadata"]["name"]: status for pod in pods for status in pod["status"].get("containerStatuses", [])}
-            equal([name for name, status in statuses.items() if status["restartCount"]], [], "containers that have failed")
             return set(PODS) <= {name for name, status in statuses.items() if status["ready"] and status["image"].endswith(f":{tag}")}
         eventually(ready, f"all pods are ready with the {tag} image", SECONDS)
 
@@ -109,9 +108,10 @@ def the_chart_is_upgraded_and_loses_pods_under_load(image, options):
         kubernetes.start()
         kubernetes.load_images("localhost/synod:old", "localhost/synod:new")
         try:
-            release.install("old")
-            release.prepare_for_clients()
-            change_under_load(release)
+            with kubernetes.without_restarts():
+                release.install("old")
+                release.prepare_for_clients()
+                change_under_load(release)
         except Exception:
             print(release.describe(), flush=True)
             raise

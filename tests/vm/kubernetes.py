@@ -2,11 +2,10 @@
 loopback, where it needs no emulation."""
 import contextlib
 import json
-import shutil
 import subprocess
 
 from tests import ROOT
-from tests.harness.report import Unavailable, check, eventually
+from tests.harness.report import check, equal, eventually
 from tests.vm.image import cached
 from tests.vm.machine import SECONDS, free_port, in_background
 
@@ -62,8 +61,6 @@ tar -C /usr/bin -ch catatonit | podman import --change 'ENTRYPOINT ["/catatonit"
 
 
 def programs():
-    if not shutil.which("micromamba"):
-        raise Unavailable("Kubernetes is installed from conda-forge; put micromamba on PATH")
     subprocess.run([ROOT / "scripts/helm.sh"], check=True)
     create = ["micromamba", "create", "--quiet", "--yes", "--override-channels", "--channel", "conda-forge", *PACKAGES, "--prefix"]
     return cached("kubernetes", PACKAGES, lambda directory: subprocess.run([*create, directory / "env"], check=True)) / "env/bin"
@@ -102,7 +99,7 @@ class Kubernetes(contextlib.ExitStack):
         etcd, peers = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
         start("etcd", data_dir=self.machine.path / "etcd-data", listen_client_urls=etcd, advertise_client_urls=etcd, listen_peer_urls=peers)
         start("kube-apiserver", etcd_servers=etcd, bind_address="127.0.0.1", advertise_address="127.0.0.1", secure_port=self.port,
-              endpoint_reconciler_type="none", authorization_mode="RBAC", client_ca_file=self.certificate,
+              min_request_timeout=86400, endpoint_reconciler_type="none", authorization_mode="RBAC", client_ca_file=self.certificate,
               tls_cert_file=self.certificate, tls_private_key_file=self.key, service_account_issuer="test",
               service_account_key_file=self.certificate, service_account_signing_key_file=self.key,
               kubelet_client_certificate=self.certificate, kubelet_client_key=self.key, kubelet_preferred_address_types="Hostname",
@@ -136,6 +133,16 @@ class Kubernetes(contextlib.ExitStack):
 
     def create(self, kind, name, **spec):
         self.kubectl("create", "-f", "-", typed=json.dumps({"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, "spec": spec}))
+
+    @contextlib.contextmanager
+    def without_restarts(self):
+        """Fails if the kubelet restarts a container, even in a pod that is deleted later."""
+        output = self.machine.path / "restarts"
+        with in_background([self.bin / "kubectl", "--kubeconfig", self.config, "--cache-dir", self.machine.path / "cache", "get", "pods",
+                            "--watch", "--no-headers"], output) as watch:
+            yield
+            check(watch.poll() is None, "the watch of the pods has ended")
+        equal([line for line in output.read_text().splitlines() if line.split()[3] != "0"], [], "restarted containers")
 
     def kubectl(self, *words, **options):
         return self.run(self.bin / "kubectl", "--cache-dir", self.machine.path / "cache", *words, **options)

@@ -11,7 +11,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from kazoo.client import KazooClient
-from kazoo.exceptions import ConnectionLoss, SessionExpiredError
+from kazoo.exceptions import ConnectionLoss
 
 PARTITIONS, KEYS, TRANSACTIONAL_ID, GROUP = 8, 20, "transfers", "counter"
 KINDS = {"znode", "record", "compacted", "committed", "aborted", "offset"}
@@ -29,10 +29,12 @@ def value(number):
 def znodes(address, numbers):
     client = KazooClient(address, timeout=60)
     client.start(600)
+    ephemeral = client.create("/client-", ephemeral=True, sequence=True)
     for number in numbers:
-        with contextlib.suppress(ConnectionLoss, SessionExpiredError):  # not acknowledged
+        with contextlib.suppress(ConnectionLoss):  # not acknowledged
             client.create(f"/load/{number}", str(number).encode(), makepath=True)
             report("znode", number)
+            assert client.exists(ephemeral), "the session has expired"
 
 
 def records(config, numbers):

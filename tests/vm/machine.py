@@ -26,7 +26,7 @@ def in_background(command, output):
     with (output.open("wb") as out, output.with_suffix(".err").open("wb") as err,
           subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdout=out, stderr=err, start_new_session=True) as process):
         try:
-            yield
+            yield process
         finally:
             os.killpg(process.pid, signal.SIGKILL)
 

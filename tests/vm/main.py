@@ -2,6 +2,7 @@
 import argparse
 import logging
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -56,6 +57,8 @@ def main():
     options = parser.parse_args()
     if unknown := set(options.suites) - {*SUITES, "machines"}:
         parser.error(f"unknown suite {unknown.pop()}; see scripts/vm.sh --help")
+    if "kubernetes" in options.suites and not shutil.which("micromamba"):
+        parser.error("the suite kubernetes installs its programs from conda-forge; put micromamba on PATH, or name other suites")
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     options.package = options.package or build_package(ROOT)
     tests = [test for suite in options.suites for test in SUITES.get(suite, []) if options.only in test.__name__]

@@ -1,9 +1,10 @@
 """Cuts the power of a machine with one coordinator and one broker, so that no other copy can hide a loss."""
 import random
+import re
 import subprocess
 import time
 
-from tests.harness.report import check, raises
+from tests.harness.report import check, equal, raises
 from tests.vm.machine import Machine, free_port, in_background
 from tests.vm.services import SLOW_MACHINE
 from tests.vm.workload import TOPICS, LostRecords, Workload
@@ -42,20 +43,25 @@ class Trial:
     def __init__(self, machine, rng):
         self.machine, self.rng, self.workload = machine, rng, Workload(machine)
         self.synod = f"synod --servers {self.workload.zookeeper} --timeout 120s"
+        self.restore_point, self.moves = None, 0
 
     def set_up(self, package, file_system, sync):
+        create_topics = "\n".join(f"{self.synod} topic create {topic}" for topic in TOPICS)
         subprocess.run(["dpkg-deb", "--extract", package, self.machine.path / "package"], check=True)  # its `synod` is faster out here
         self.machine.boot()
         self.machine.copy(package, "/tmp/synod.deb")
         self.machine.run(SET_UP.format(file_system=file_system, zookeeper=self.machine.ports[0], kafka=self.machine.ports[1], sync=sync,
-                                       slow=SLOW_MACHINE, create_topics="\n".join(f"{self.synod} topic create {topic}" for topic in TOPICS)))
+                                       slow=SLOW_MACHINE, create_topics=create_topics))
 
     def cut_under_load(self):
         self.machine.wait_until("sudo journalctl --boot --identifier synod --grep 'Stored the restore point'", "the backup runs")
         moves = ["sh", "-c", MOVES.format(f"{self.machine.path}/package/usr/bin/{self.synod}")]
         with in_background(moves, self.machine.path / "moves"), self.workload.running():
             time.sleep(self.rng.uniform(0, 6))
+            journal = self.machine.run("sudo journalctl --boot --output cat --unit 'synod*'")
             self.machine.cut_power()
+        equal(re.findall(".*code=(?:killed|dumped).*", journal), [], "crashes, which systemd's restarts would hide")
+        self.restore_point = re.findall(r"Stored the restore point (.*?): ", journal)[-1]
 
     def start_again(self):
         self.machine.boot()
@@ -64,6 +70,14 @@ class Trial:
             self.machine.cut_power()
             self.machine.boot()
         self.machine.run("curl --fail --silent --retry 300 --retry-delay 1 --retry-all-errors 127.0.0.1:8090/caught-up")
+
+    def check_restore_point(self):
+        listing = self.machine.run(f"sudo synod topic backup /mnt/b/topics --list --to-time '{self.restore_point}'")
+        check(self.restore_point in listing, f"the restore point {self.restore_point} was announced, and is lost:\n{listing}")
+
+    def check_moves(self):
+        before, self.moves = self.moves, int(self.machine.run("sudo grep -c ': moved to' /var/log/synod/broker.log"))
+        check(self.moves > before, "no more replicas have moved")
 
     def check_backups(self):
         self.machine.run("systemctl is-active synod-topic-backup; systemctl is-active synod-ensemble-backup")
@@ -78,11 +92,13 @@ def run(image, options, file_system, cuts, sync="true"):
             trial.cut_under_load()
             trial.start_again()
             trial.workload.check(recent=cuts if cut == cuts else 2)
-            if cut % 10 == 0 or cut == cuts:
+            trial.check_restore_point()
+            if (cuts - cut) % 10 == 0 and (cut >= 10 or cut == cuts):
+                trial.check_moves()
                 trial.check_backups()
             print(f"{file_system}: {cut} of {cuts} cuts, acknowledged {trial.workload.counts()}", flush=True)
         check(trial.workload.compacted, "no compaction has finished; use more --cuts")
-        print(f"{file_system}: replicas moved:", machine.run("sudo grep -c ': moved to' /var/log/synod/broker.log"), end="", flush=True)
+        print(f"{file_system}: replicas moved: {trial.moves}", flush=True)
 
 
 def nothing_is_lost_on_ext4(image, options):

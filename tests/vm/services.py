@@ -61,6 +61,7 @@ def a_disk_is_added_lost_and_repaired(image, options):
         pid = broker_pid(machine)
         machine.run("sudo umount -l /mnt/b")
         wait_for_disk(machine, "offline")
+        machine.wait_until("sudo fsck -f -p /dev/vdb", "the broker has released the disk for a repair")
         machine.run("sudo mount /mnt/b")
         check_data(machine, "first")
 
