@@ -7,7 +7,7 @@
 #   runbooks      three machines: the production checklist, as written
 #   container     the image under podman
 #   kubernetes    the Helm chart on one node: traffic, a rolling upgrade, deleted pods and volumes. It needs micromamba on PATH,
-#                 7 GB of memory, and the ports 30009 to 30013
+#                 two idle cores, 7 GB of memory, and the ports 30009 to 30013
 #   power-cuts    kills a loaded machine --cuts times (default 100), half each on ext4 and XFS
 #   machines      starts three machines, prints how to log in, and waits for Ctrl-C
 # --package: test this file instead of building one. --old-package: upgrade from this file instead of building release 0.3 from the git history.

@@ -28,6 +28,7 @@ VALUES = {
 class Release:
     def __init__(self, kubernetes):
         self.kubernetes, self.kubectl, self.machine = kubernetes, kubernetes.kubectl, kubernetes.machine
+        self.lineage = None
 
     def build_images(self, **packages):
         container.import_base(self.machine, packages.values())
@@ -41,9 +42,6 @@ class Release:
 
     def synod(self, words):
         return self.kubectl("exec", PODS[0], "--", "synod", "--timeout", "120s", *words.split())
-
-    def lineage(self):
-        return json.loads(self.synod("--json ensemble status").splitlines()[0])["lineage_id"]
 
     def wait_until_ready(self, tag):
         def ready():
@@ -59,13 +57,14 @@ class Release:
         self.wait_until_ready(tag)
 
     def prepare_for_clients(self):
+        self.lineage = json.loads(self.synod("--json ensemble status").splitlines()[0])["lineage_id"]
         selector = json.loads(self.kubectl("get", "service", "synod-coordinator", "--output", "jsonpath={.spec.selector}"))
         self.kubernetes.create("Service", "outside", type="NodePort", selector=selector, ports=[{"port": 2181, "nodePort": NODE_PORTS[0]}])
         for topic in TOPICS:
             self.synod(f"topic create {topic}")
 
     def upgrade(self):
-        self.helm("upgrade", "new", "--reuse-values", "--set-string", f"coordinator.ensembleId={self.lineage()}")
+        self.helm("upgrade", "new", "--reuse-values", "--set-string", f"coordinator.ensembleId={self.lineage}")
 
     def delete_pods(self):
         self.kubectl("delete", "pod", "synod-coordinator-1", "synod-broker-1")
@@ -75,9 +74,8 @@ class Release:
         self.kubectl("delete", *(f"pvc/data-{pod}" for pod in pods), *(f"pod/{pod}" for pod in pods))
 
     def reinstall(self):
-        lineage = self.lineage()
         self.kubernetes.helm("uninstall", "synod", "--cascade", "foreground")
-        self.install("new", "--set-string", f"coordinator.ensembleId={lineage}")
+        self.install("new", "--set-string", f"coordinator.ensembleId={self.lineage}")
 
     def describe(self):
         commands = ["get pods", "events --types Warning", *(f"logs --tail 30 --prefix {pod}" for pod in PODS)]
