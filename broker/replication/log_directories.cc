@@ -44,10 +44,14 @@ void LogDirectories::Reconcile() {
     }
     for (const TopicPartition& name : directory->contents()->ready) ready[name].push_back(directory.get());
   }
+  const auto lacks_descriptors = [](LogDirectory* holder) {
+    return storage::IsOutOfDescriptors(holder->files()->List(holder->path() + kReadyFolder).status());
+  };
   // An offline directory may have another ready copy, which must not outlast the first write to this one.
   for (const auto& [name, holders] : ready) {
     if (all_open() || (holders.size() == 2 && holders[0]->is_open() && holders[1]->is_open())) {
-      ActivateReadyCopy(name, holders);
+      // B12: a rename that cannot be synced would take a healthy directory offline.
+      if (std::ranges::none_of(holders, lacks_descriptors)) ActivateReadyCopy(name, holders);
     } else {
       SLOG_WARN("{} was changing its log directory, and is offline until all are online or removed", name.ToString());
     }

@@ -67,13 +67,15 @@ absl::Status Replicas::Start() {
   SYNOD_RETURN_IF_ERROR(directories_.Start());
   for (const auto& directory : directories_) {
     const auto for_each = std::bind_front(&HostedReplicas::ForEachIn, &hosted_, directory.get());
-    // The counters reveal a disk that was full, and may have been reported so, only between two checks.
+    // All but the first reveal a disk that was full, and may have been reported so, only between two checks.
     const auto fullness = [directory = directory.get()] {
       const log::DiskSpace& space = *directory->log_files()->space();
-      return std::tuple(space.full(), space.refused_appends(), directory->failures());
+      return std::tuple(space.full(), space.refused_appends(), directory->failures(), directory->is_open());
     };
-    const auto on_disk_checked = [this, fullness, last = fullness()]() mutable {
+    const auto on_disk_checked = [this, directory = directory.get(), fullness, last = fullness()]() mutable {
       if (std::exchange(last, fullness()) != fullness()) offline_.ReportSoon();
+      // A move that LogDirectories::Reconcile could not finish for lack of descriptors.
+      if (directories_.all_open() && !directory->contents()->ready.empty()) disk_failures_.OnReopened();
       RetryPostponed();
     };
     upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
