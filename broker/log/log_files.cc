@@ -97,8 +97,7 @@ absl::Status LogFiles::Discard(const std::string& directory) {
 
 absl::Status LogFiles::DiscardInto(const std::string& directory, const std::string& target) {
   SYNOD_RETURN_IF_ERROR(file_system_->Rename(directory, target));
-  if (wal_ != nullptr) wal_->OnDeleted(directory);
-  // After an error or a power failure, the log is recovered like any other when it is opened.
+  // For what did not count as synced. After an error or a power failure, the log is recovered when it is opened.
   auto sync = [files = file_system_, target] {
     for (const std::string& name : files->List(target).value_or(std::vector<std::string>()))
       SyncPath(files, absl::StrCat(target, "/", name)).IgnoreError();
@@ -106,7 +105,9 @@ absl::Status LogFiles::DiscardInto(const std::string& directory, const std::stri
     for (const std::string& path : {target, parent, storage::DirectoryOf(parent)})
       files->SyncDirectory(path).IgnoreError();
   };
-  worker_ == nullptr ? sync() : worker_->Post(std::move(sync));
+  auto start = [worker = worker_, sync = std::move(sync)] { worker == nullptr ? sync() : worker->Post(sync); };
+  // The kernel reports a failed writeback once, and the write-ahead log must be the one to see it.
+  wal_ == nullptr ? start() : wal_->OnKept(directory, std::move(start));
   return absl::OkStatus();
 }
 

@@ -36,7 +36,7 @@ std::optional<int64_t> TruncationTime(const std::vector<std::string>& entries) {
   return std::nullopt;
 }
 
-std::string QuarantineRoot(const std::string& log_dir) { return absl::StrCat(log_dir, "/quarantine"); }
+std::string QuarantineRoot(const std::string& log_dir) { return log_dir + log::kQuarantineFolder; }
 
 // A log syncs partition.metadata together with its first records, and none is synced in quarantine. A power cut could
 // then keep records and lose their topic id: the replica would count as unreadable, and stop its recovery (K12).
@@ -274,6 +274,7 @@ absl::Status Quarantine::AddDeleted(const TopicPartition& name, const TopicId& i
 absl::Status Quarantine::Relabel(const Contents::key_type& from, const Contents::key_type& to) {
   const std::string source = absl::StrCat(FolderOf(from.first), "/", from.second.ToString());
   if (!files_->IsDirectory(source)) return Forget(from), absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(parts_.log_files->ReleaseFromWal(absl::StrCat(parts_.log_dir, "/", from.second.ToString())));
   SYNOD_RETURN_IF_ERROR(log::ChangeStoredTopic(files_, source, to.first));
   SYNOD_RETURN_IF_ERROR(files_->CreateDirectories(FolderOf(to.first)));
   SYNOD_RETURN_IF_ERROR(files_->Rename(source, absl::StrCat(FolderOf(to.first), "/", to.second.ToString())));

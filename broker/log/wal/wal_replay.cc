@@ -102,18 +102,21 @@ class WalReplay {
   }
 
   absl::Status RestoreReplica(const std::vector<WalEntry>& entries) const {
-    const std::string directory = absl::StrCat(log_dir_, "/", Sv(entries.back().replica));
-    SYNOD_ASSIGN_OR_RETURN(const TopicId stored, StoredTopic(files_, directory));
     // A log syncs a segment itself before it adds an entry for the next one.
-    const Segment segment{.base_offset = entries.back().segment};
-    const std::string path = absl::StrCat(directory, "/", segment.LogName());
+    for (const std::string& path : SegmentPathsOf(log_dir_, entries.back()))
+      SYNOD_RETURN_IF_ERROR(RestoreSegment(path, entries));
+    return absl::OkStatus();
+  }
+
+  absl::Status RestoreSegment(const std::string& path, const std::vector<WalEntry>& entries) const {
+    SYNOD_ASSIGN_OR_RETURN(const TopicId stored, StoredTopic(files_, storage::DirectoryOf(path)));
     const absl::StatusOr<std::unique_ptr<storage::File>> file = files_->Open(path, storage::OpenMode::kWrite);
-    if (absl::IsNotFound(file.status())) return absl::OkStatus();  // deleted, with the topic or by retention
+    if (absl::IsNotFound(file.status())) return absl::OkStatus();  // deleted, or at the other path
     SYNOD_RETURN_IF_ERROR(file.status());
     std::map<uint64_t, std::string> runs;  // adjacent entries, by position
     auto run = runs.end();
     for (const WalEntry& entry : entries) {
-      if (entry.segment != segment.base_offset || (entry.topic_id != stored && !stored.empty())) continue;
+      if (entry.segment != entries.back().segment || (entry.topic_id != stored && !stored.empty())) continue;
       if (run == runs.end() || run->first + run->second.size() != entry.position)
         run = runs.insert_or_assign(entry.position, std::string()).first;
       run->second.append(entry.batches);
@@ -152,6 +155,11 @@ class WalReplay {
 };
 
 }  // namespace
+
+std::array<std::string, 2> SegmentPathsOf(const std::string& log_dir, const WalEntry& entry) {
+  const std::string tail = absl::StrCat("/", Sv(entry.replica), "/", Segment{.base_offset = entry.segment}.LogName());
+  return {log_dir + tail, absl::StrCat(log_dir, kQuarantineFolder, "/", entry.topic_id.ToString(), tail)};
+}
 
 absl::Status ReplayWriteAheadLog(storage::FileSystem* files, const std::string& log_dir, ParallelFor parallel_for) {
   return WalReplay(files, log_dir).Run(parallel_for);

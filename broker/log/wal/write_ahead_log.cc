@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/log/log_state.h"
 #include "broker/log/shortage.h"
 #include "broker/log/wal/wal_replay.h"
 #include "coordinator/base/check.h"
@@ -21,10 +20,6 @@ constexpr uint64_t kFlushBytesPerReplica = 256 << 10;
 constexpr int kFlushesAtOnce = 4;
 
 std::string_view ReplicaNameOf(std::string_view path) { return path.substr(path.rfind('/') + 1); }
-
-std::string SegmentPathOf(const std::string& replica, int64_t base_offset) {
-  return absl::StrCat(replica, "/", Segment{.base_offset = base_offset}.LogName());
-}
 
 }  // namespace
 
@@ -58,7 +53,7 @@ bool WriteAheadLog::Add(const std::string& replica, WalEntry entry, storage::Fil
   char* const batches = std::ranges::copy(head_.bytes(), frame_.get() + frame_bytes_).out;
   if (segment->ReadFromMemory(entry.position, batch_bytes, batches).value_or(0) != batch_bytes) return false;
   frame_bytes_ += head_.size() + batch_bytes;
-  replicas_[replica] = {ring_.current(), entry.segment};
+  replicas_[replica] = {ring_.current(), entry.segment, entry.topic_id};
   return true;
 }
 
@@ -82,19 +77,29 @@ void WriteAheadLog::OnFlushed(const std::string& replica) {
   if (const auto found = replicas_.find(replica); found != replicas_.end()) found->second.segment = -1;
 }
 
-std::vector<std::string> WriteAheadLog::SegmentsToFlush() const {
+std::vector<WriteAheadLog::Sync> WriteAheadLog::SegmentsToFlush() const {
   std::vector<std::string> paths;
   for (const auto& [path, replica] : replicas_) {  // order-free: sorted below
-    if (NeedsFlush(replica)) paths.push_back(SegmentPathOf(path, replica.segment));
+    if (NeedsFlush(replica)) paths.push_back(path);
   }
   std::ranges::sort(paths);
-  return paths;
+  std::vector<Sync> syncs(paths.size());
+  std::ranges::transform(paths, syncs.begin(), std::bind_front(&WriteAheadLog::SegmentSync, this));
+  return syncs;
 }
 
-std::function<absl::Status()> WriteAheadLog::SyncOf(std::string path) const {
-  return [files = parts_.files->file_system(), log_dir = parts_.log_dir, path = std::move(path)] {
-    if (path == log_dir) return AsDirectorySyncResult(files->SyncDirectory(log_dir));
-    SYNOD_RETURN_IF_ERROR(SyncPath(files, path));
+WriteAheadLog::Sync WriteAheadLog::DirectorySync() const {
+  return [files = parts_.files->file_system(), log_dir = parts_.log_dir] {
+    return AsDirectorySyncResult(files->SyncDirectory(log_dir));
+  };
+}
+
+WriteAheadLog::Sync WriteAheadLog::SegmentSync(const std::string& replica) const {
+  const auto found = replicas_.find(replica);
+  if (found == replicas_.end() || !NeedsFlush(found->second)) return absl::OkStatus;
+  return [files = parts_.files->file_system(), log_dir = parts_.log_dir, replica, last = found->second] {
+    for (const std::string& path : SegmentPathsOf(log_dir, {ReplicaNameOf(replica), last.topic_id, last.segment}))
+      SYNOD_RETURN_IF_ERROR(SyncPath(files, path));
     // A missing segment counts as deleted, but an unmounted disk has none at all.
     if (files->IsDirectory(log_dir + kWalFolder)) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat(log_dir, kWalFolder, " is missing: mount its disk"));
@@ -109,7 +114,7 @@ void WriteAheadLog::MaybeFlush() {
   flush_before_ = ring_.current();
   to_flush_ = SegmentsToFlush();
   // Last and alone: a replica that was skipped because it had been deleted must not return after a power failure.
-  to_flush_.insert(to_flush_.begin(), parts_.log_dir);
+  to_flush_.insert(to_flush_.begin(), DirectorySync());
   FlushNext();
 }
 
@@ -120,21 +125,20 @@ void WriteAheadLog::FlushNext() {
   }
   for (; !to_flush_.empty() && flushing_ < (to_flush_.size() == 1 ? 1 : kFlushesAtOnce); to_flush_.pop_back()) {
     ++flushing_;
-    parts_.runner->Run(SyncOf(to_flush_.back()),
-                       scope_.Bind([this, path = to_flush_.back()](const absl::Status& status) {
-                         if (status.ok()) {
-                           ++flushed_segments_;
-                           --flushing_;
-                           return FlushNext();
-                         }
-                         if (!IsShortage(status)) return parts_.on_fatal(status);
-                         parts_.files->OnOutOfDescriptors();
-                         parts_.loop->PostAfter(kShortagePause, scope_.Bind([this, path] {
-                           to_flush_.push_back(path);
-                           --flushing_;
-                           FlushNext();
-                         }));
-                       }));
+    parts_.runner->Run(to_flush_.back(), scope_.Bind([this, sync = to_flush_.back()](const absl::Status& status) {
+      if (status.ok()) {
+        ++flushed_segments_;
+        --flushing_;
+        return FlushNext();
+      }
+      if (!IsShortage(status)) return parts_.on_fatal(status);
+      parts_.files->OnOutOfDescriptors();
+      parts_.loop->PostAfter(kShortagePause, scope_.Bind([this, sync] {
+        to_flush_.push_back(sync);
+        --flushing_;
+        FlushNext();
+      }));
+    }));
   }
 }
 
@@ -142,6 +146,31 @@ void WriteAheadLog::FlushNext() {
 
 void WriteAheadLog::OnDeleted(const std::string& replica) {
   if (const auto found = replicas_.find(replica); found != replicas_.end()) found->second.deleted = true;
+  OnFlushed(replica);  // there is nothing left to sync
+}
+
+void WriteAheadLog::OnKept(const std::string& replica, absl::AnyInvocable<void()> then) {
+  if (abandoned_ || !replicas_.contains(replica)) return then();
+  replicas_.at(replica).deleted = true;
+  kept_.emplace_back(replica, std::move(then));
+  if (kept_.size() == 1) FlushNextKept();
+}
+
+void WriteAheadLog::FlushNextKept() {
+  // After a release, the name may belong to another replica.
+  const auto found = replicas_.find(kept_.front().first);
+  const bool deleted = found != replicas_.end() && found->second.deleted;
+  if (deleted) found->second.flushing = true;
+  auto finish = scope_.Bind([this](const absl::Status& status) {
+    if (!status.ok() && !IsShortage(status)) return parts_.on_fatal(status);
+    auto [replica, then] = std::move(kept_.front());
+    kept_.pop_front();
+    // After a shortage, the next flush or the release syncs it.
+    if (status.ok() && replicas_.contains(replica) && replicas_.at(replica).flushing) OnFlushed(replica);
+    if (!kept_.empty()) FlushNextKept();
+    then();
+  });
+  parts_.runner->Run(deleted ? SegmentSync(found->first) : absl::OkStatus, std::move(finish));
 }
 
 absl::Status WriteAheadLog::Release(const std::string& replica) {
@@ -156,11 +185,11 @@ absl::Status WriteAheadLog::Release(const std::string& replica) {
       if (other.deleted) released.push_back(path);
     }
     std::ranges::sort(released);
-    result = SyncOf(parts_.log_dir)();
+    result = DirectorySync()();
   } else {
     released.push_back(replica);
-    if (NeedsFlush(found->second)) result = SyncOf(SegmentPathOf(replica, found->second.segment))();
   }
+  for (size_t i = 0; i < released.size() && result.ok(); ++i) result = SegmentSync(released[i])();
   if (result.ok()) result = WriteReleases(released);
   if (storage::IsOutOfDescriptors(result)) parts_.files->OnOutOfDescriptors();
   if (!result.ok() && !IsShortage(result)) parts_.on_fatal(result);
@@ -188,8 +217,8 @@ void WriteAheadLog::Abandon() {
 }
 
 absl::Status WriteAheadLog::Close() {
-  for (const std::string& path : SegmentsToFlush()) SYNOD_RETURN_IF_ERROR(SyncOf(path)());
-  SYNOD_RETURN_IF_ERROR(SyncOf(parts_.log_dir)());
+  for (const Sync& sync : SegmentsToFlush()) SYNOD_RETURN_IF_ERROR(sync());
+  SYNOD_RETURN_IF_ERROR(DirectorySync()());
   SYNOD_RETURN_IF_ERROR(status());
   Abandon();
   return DeleteWriteAheadLog(parts_.files->loop_file_system(), parts_.log_dir);

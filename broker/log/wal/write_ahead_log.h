@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
@@ -45,6 +47,9 @@ class WriteAheadLog {
   void OnFlushed(const std::string& replica);
   // Its directory has been deleted.
   void OnDeleted(const std::string& replica);
+  // The same, but it is kept in quarantine (B30). Syncs its segment in the background, which spares the loop that sync
+  // in Release. `then` runs on the loop, perhaps inside this call, and not after a failure.
+  void OnKept(const std::string& replica, absl::AnyInvocable<void()> then);
   // Syncs the segment of its entries, if it has any, and voids them durably. Call it before bytes of its segments
   // change, its directory is renamed, or another takes the name. After a shortage it can be repeated.
   absl::Status Release(const std::string& replica);
@@ -62,15 +67,19 @@ class WriteAheadLog {
   struct Replica {
     uint64_t file = 0;     // that has its last entry
     int64_t segment = -1;  // of that entry; -1: it is synced
+    TopicId topic_id;
     bool deleted = false;
+    bool flushing = false;  // by FlushNextKept
   };
+  using Sync = std::function<absl::Status()>;  // for any thread
 
   bool NeedsFlush(const Replica& replica) const { return replica.segment >= 0 && replica.file >= ring_.flushed(); }
-  std::vector<std::string> SegmentsToFlush() const;
+  std::vector<Sync> SegmentsToFlush() const;
   void MaybeFlush();
   void FlushNext();
-  // Any thread: syncs a segment, or the log directory.
-  std::function<absl::Status()> SyncOf(std::string path) const;
+  void FlushNextKept();
+  Sync SegmentSync(const std::string& replica) const;
+  Sync DirectorySync() const;
   absl::Status WriteReleases(const std::vector<std::string>& replicas);
 
   const WalRing::Parts parts_;
@@ -82,11 +91,12 @@ class WriteAheadLog {
   uint64_t frame_bytes_ = 0;
   ByteWriter head_;  // of one entry
   uint64_t frame_room_ = 0;
-  bool committing_ = false;            // the last frame may not be synced
-  std::vector<std::string> to_flush_;  // from the back
-  int flushing_ = 0;                   // syncs that run
-  uint64_t flush_before_ = 0;          // a file
+  bool committing_ = false;     // the last frame may not be synced
+  std::vector<Sync> to_flush_;  // from the back
+  int flushing_ = 0;            // syncs that run
+  uint64_t flush_before_ = 0;   // a file
   uint64_t flushed_segments_ = 0;
+  std::deque<std::pair<std::string, absl::AnyInvocable<void()>>> kept_;  // the first is being synced
   bool abandoned_ = false;
   TaskScope scope_;
 };

@@ -43,6 +43,50 @@ TEST_F(WalTest, B29OneSyncServesAllPartitions) {
   ExpectEnds(3);
 }
 
+// The last log belongs to a deleted topic, and its second record is durable in the write-ahead log alone.
+class WalOfKeptReplicaTest : public WalTest {
+ protected:
+  void SetUp() override {
+    WalTest::SetUp();
+    h_.WriteToAll("second");
+    h_.commit->Forget(h_.logs.back().get());
+    h_.logs.pop_back();
+    ASSERT_EQ(h_.disk.CreateDirectories(storage::DirectoryOf(kept_)), absl::OkStatus());
+    ASSERT_EQ(h_.files->DiscardInto("/logs/t-19", kept_), absl::OkStatus());
+  }
+  void ExpectBothRecordsAfterAPowerCut() {
+    h_.CutPower();
+    Start();
+    const auto log = PartitionLog::Open(h_.files.get(), kept_, TestTopicId(), h_.settings, false, kNow);
+    ASSERT_EQ(log.status(), absl::OkStatus());
+    EXPECT_EQ((*log)->end_offset(), 2);
+  }
+
+  const std::string kept_ = "/logs/quarantine/" + TestTopicId().ToString() + "/t-19";
+};
+
+TEST_F(WalOfKeptReplicaTest, B30AReplayFindsIt) { ExpectBothRecordsAfterAPowerCut(); }
+
+TEST_F(WalOfKeptReplicaTest, B30ItIsSyncedBeforeAnotherTakesItsName) {
+  h_.logs.emplace_back();
+  ASSERT_EQ(h_.OpenLog(19), absl::OkStatus());
+  ExpectBothRecordsAfterAPowerCut();
+}
+
+TEST_F(WalOfKeptReplicaTest, B30ItIsSyncedBeforeItsEntriesAreOverwritten) {
+  h_.tasks.clear();  // its own sync never runs
+  for (int i = 0; i < 30; ++i) h_.WriteToAll(std::string(1000, 'x'));
+  ExpectBothRecordsAfterAPowerCut();
+}
+
+TEST_F(WalOfKeptReplicaTest, ALaterReleaseDoesNotSyncItAgain) {
+  h_.Settle();
+  const uint64_t syncs = h_.disk.syncs();
+  ASSERT_EQ(h_.files->ReleaseFromWal("/logs/t-19"), absl::OkStatus());
+  EXPECT_EQ(h_.disk.syncs(), syncs + 2) << "the log directory and the release";
+  ExpectBothRecordsAfterAPowerCut();
+}
+
 TEST_F(WalTest, RecordsDoNotWaitForCheckpoints) {
   for (const auto& log : h_.logs) log->WantCheckpoint();
   h_.WriteToAll("second");
