@@ -50,7 +50,7 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
   states_.See(changes);
   for (const ZnodeChange& change : changes) {
     const ImagePath path = broker::cluster::ParseImagePath(change.path);
-    if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, change);
+    if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, change, changes);
     if (change.path.starts_with(broker::cluster::kGroupsPath) && !change.path.starts_with(kCopyGroupsPrefix))
       SeeOffset(change);
     if (path.kind == ImagePath::Kind::kTombstone) {
@@ -82,11 +82,12 @@ void ClusterJudge::OnRestore(const std::vector<ZnodeChange>& nodes) {
   committed_.clear();
   for (const ZnodeChange& node : nodes) {
     const ImagePath path = broker::cluster::ParseImagePath(node.path);
-    if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, node);
+    if (path.kind == ImagePath::Kind::kTopic) SeeTopic(path.name, node, nodes);
   }
 }
 
-void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) {
+void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change,
+                            const std::vector<ZnodeChange>& transaction) {
   if (!change.data.has_value()) {
     topics_.erase(name);
     return;
@@ -101,8 +102,12 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) 
     ids_.insert(info.id);
     ++topics_born_;
   }
-  for (size_t i = 0; i < topic.replicas.size(); ++i)
-    JudgeAssignment({name, static_cast<int32_t>(i)}, topic.replicas[i], info.partitions[i].replicas);
+  for (size_t i = 0; i < topic.replicas.size(); ++i) {
+    const TopicPartition partition{name, static_cast<int32_t>(i)};
+    JudgeAssignment(
+        partition, topic.replicas[i], info.partitions[i].replicas,
+        std::ranges::count(transaction, broker::cluster::PartitionStatePath(partition), &ZnodeChange::path) > 0);
+  }
   topic.replicas.clear();
   topic.moving = false;
   for (const broker::cluster::PartitionInfo& partition : info.partitions) {
@@ -113,9 +118,11 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change) 
 
 // Every member of the in-sync set has all acknowledged records, so one of them must stay assigned (B21).
 void ClusterJudge::JudgeAssignment(const TopicPartition& partition, const std::vector<BrokerId>& before,
-                                   const std::vector<BrokerId>& after) {
+                                   const std::vector<BrokerId>& after, bool state_written) {
   const auto state = states_.states().find(partition);
   if (state == states_.states().end() || AcknowledgedEnd(partition) == 0) return;
+  // A recovery reinstates the assignment from before the restore, whose leader may have been unassigned already (K12).
+  if (state_written && state->second.recovered.epoch == state->second.leader_epoch) return;
   const auto in_sync = [&](BrokerId id) { return Contains(state->second.isr, id); };
   if (std::any_of(before.begin(), before.end(), in_sync) && std::none_of(after.begin(), after.end(), in_sync))
     Violated(absl::StrCat(partition.ToString(), ": acknowledged records are on none of ", ToString(after), " (B21)"));

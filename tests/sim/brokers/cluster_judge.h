@@ -63,9 +63,10 @@ class ClusterJudge {
     bool first = true;    // there was none of this name before
   };
   void See(const std::vector<broker::cluster::ZnodeChange>& changes);
-  void SeeTopic(const std::string& name, const broker::cluster::ZnodeChange& change);
+  void SeeTopic(const std::string& name, const broker::cluster::ZnodeChange& change,
+                const std::vector<broker::cluster::ZnodeChange>& transaction);
   void JudgeAssignment(const TopicPartition& partition, const std::vector<broker::BrokerId>& before,
-                       const std::vector<broker::BrokerId>& after);
+                       const std::vector<broker::BrokerId>& after, bool state_written);
   void SeeOffset(const broker::cluster::ZnodeChange& change);
   int64_t AcknowledgedEnd(const TopicPartition& partition) const;
   bool IsHeld(const TopicPartition& partition, const StateJudge::PartitionState& state, int without) const;
