@@ -265,7 +265,9 @@ absl::Status Quarantine::AddDeleted(const TopicPartition& name, const TopicId& i
   if (files_->IsDirectory(target)) return Add(name, id, summary);
   SYNOD_RETURN_IF_ERROR(files_->CreateDirectories(root()));
   if (!files_->IsDirectory(FolderOf(id))) SYNOD_RETURN_IF_ERROR(files_->CreateDirectory(FolderOf(id)));
-  SYNOD_RETURN_IF_ERROR(parts_.log_files->DiscardInto(absl::StrCat(parts_.log_dir, "/", name.ToString()), target));
+  const std::string source = absl::StrCat(parts_.log_dir, "/", name.ToString());
+  if (!summary.has_value()) SYNOD_RETURN_IF_ERROR(parts_.log_files->ReleaseFromWal(source));  // ReadSummary recovers it
+  SYNOD_RETURN_IF_ERROR(parts_.log_files->DiscardInto(source, target));
   contents_[{id, name}] = summary.has_value() ? *summary : ReadSummary(name, id);
   changed_ = true;
   return absl::OkStatus();

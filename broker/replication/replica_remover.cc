@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/log.h"
@@ -24,7 +25,11 @@ void ReplicaRemover::Remove(const Partition& partition) {
   // Only the checkpoint has a start offset that was just raised. Without it, an undelete would show deleted records.
   if (parts_.image->kept(partition.topic_id()) != nullptr && directory->responsive() &&
       partition.log()->checkpoint_due()) {
-    if (const absl::Status closed = partition.log()->CloseCleanly(); !closed.ok())
+    const absl::Status closed = partition.log()->CloseCleanly();
+    // After a failed sync, only a replay makes its records durable (D12).
+    if (!closed.ok() && !log::IsShortage(closed) && !log::IsBrokenInvariant(closed))
+      return OnNotRemoved(directory, closed);
+    if (!closed.ok())
       SLOG_WARN_LIMITED("{}: kept without its last checkpoint: {}", partition.name().ToString(), closed.ToString());
   }
   const absl::Status status =

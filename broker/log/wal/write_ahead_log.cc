@@ -18,6 +18,8 @@ constexpr uint64_t kReplicaNameBytesMax = 255;
 constexpr uint64_t kFlushBytesPerReplica = 256 << 10;
 // Leaves threads and the disk's queue to the syncs that producers wait for.
 constexpr int kFlushesAtOnce = 4;
+// Of kept replicas. The loop waits for them.
+constexpr int kOtherSyncsPerRelease = 8;
 
 std::string_view ReplicaNameOf(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 
@@ -98,8 +100,10 @@ WriteAheadLog::Sync WriteAheadLog::SegmentSync(const std::string& replica) const
   const auto found = replicas_.find(replica);
   if (found == replicas_.end() || !NeedsFlush(found->second)) return absl::OkStatus;
   return [files = parts_.files->file_system(), log_dir = parts_.log_dir, replica, last = found->second] {
-    for (const std::string& path : SegmentPathsOf(log_dir, {ReplicaNameOf(replica), last.topic_id, last.segment}))
+    for (const std::string& path : SegmentPathsOf(log_dir, {ReplicaNameOf(replica), last.topic_id, last.segment})) {
       SYNOD_RETURN_IF_ERROR(SyncPath(files, path));
+      if (files->Exists(path)) break;
+    }
     // A missing segment counts as deleted, but an unmounted disk has none at all.
     if (files->IsDirectory(log_dir + kWalFolder)) return absl::OkStatus();
     return absl::FailedPreconditionError(absl::StrCat(log_dir, kWalFolder, " is missing: mount its disk"));
@@ -185,6 +189,10 @@ absl::Status WriteAheadLog::Release(const std::string& replica) {
       if (other.deleted) released.push_back(path);
     }
     std::ranges::sort(released);
+    int unsynced = 0;
+    std::erase_if(released, [&](const std::string& path) {
+      return path != replica && NeedsFlush(replicas_.at(path)) && ++unsynced > kOtherSyncsPerRelease;
+    });
     result = DirectorySync()();
   } else {
     released.push_back(replica);
@@ -221,6 +229,7 @@ absl::Status WriteAheadLog::Close() {
   SYNOD_RETURN_IF_ERROR(DirectorySync()());
   SYNOD_RETURN_IF_ERROR(status());
   Abandon();
+  for (auto& [replica, then] : std::exchange(kept_, {})) then();
   return DeleteWriteAheadLog(parts_.files->loop_file_system(), parts_.log_dir);
 }
 
