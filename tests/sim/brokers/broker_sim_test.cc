@@ -18,16 +18,6 @@ uint64_t Seeds() {
   return seeds == nullptr ? 200 : std::strtoull(seeds, nullptr, 10);
 }
 
-TEST(BrokerSeeds, B23ADirectoryThatReopensFullDoesNotStayReportedAsFull) {
-  spdlog::set_level(spdlog::level::off);
-  EXPECT_EQ(RunApart(RunBrokers, {1798699700003721}).failure, "");
-}
-
-TEST(BrokerSeeds, B12AnInterruptedMoveWaitsForDescriptors) {
-  spdlog::set_level(spdlog::level::off);
-  EXPECT_EQ(RunApart(RunBrokers, {1798699700003779}).failure, "");
-}
-
 TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   spdlog::set_level(spdlog::level::off);
   RunCounts total;

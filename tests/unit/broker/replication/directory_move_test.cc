@@ -88,6 +88,23 @@ TEST(DirectoryMove, B25ErrorAtEveryStepLeavesOneWholeCopy) {
   }
 }
 
+TEST(DirectoryMove, B12AnInterruptedMoveWaitsForDescriptors) {
+  MovingReplica cluster(5);
+  cluster.Crash(1, sim::CrashKind::kKeepAll);
+  const std::string ready = std::string("/a") + kReadyFolder;
+  ASSERT_TRUE(cluster.disk(1).CreateDirectories(ready).ok());
+  ASSERT_TRUE(cluster.disk(1).Rename("/a/t-0", ready + "/t-0").ok());
+  cluster.disk(1, 1).SetOutage(sim::Outage::kDead);
+  cluster.Start(1);
+  cluster.Run(absl::Seconds(1));
+  cluster.disk(1).SetMaxOpenFiles(0);
+  cluster.disk(1, 1).SetOutage(sim::Outage::kNone);
+  cluster.Run(absl::Seconds(5));
+  EXPECT_TRUE(cluster.at(1).replicas->directories().all_open());
+  cluster.disk(1).SetMaxOpenFiles(1000);
+  cluster.ExpectOneWholeCopy();
+}
+
 TEST(DirectoryMove, B25PowerCutAfterTheSwitchLosesNothing) {
   MovingReplica cluster(5);
   ASSERT_EQ(cluster.Move("/b/"), ErrorCode::kNone);

@@ -139,6 +139,26 @@ TEST(LogDirectories, B24LastCopyInAnUnreadableDirectoryIsWaitedFor) {
   EXPECT_EQ(cluster.Log(1), cluster.acknowledged);
 }
 
+TEST(LogDirectories, B23ADirectoryThatReopensFullDoesNotStayReportedAsFull) {
+  // It may have space again before its first periodic check.
+  for (int offline_ms = 100; offline_ms < 2000; offline_ms += 200) {
+    TwoDirectories cluster(1);
+    cluster.Crash(1);
+    sim::SimDisk& disk = cluster.disk(1, 1);
+    disk.Put("/b/other", std::string(1 << 20, 'x'));
+    disk.SetOutage(sim::Outage::kDead);
+    cluster.Start(1);
+    cluster.Run(absl::Milliseconds(offline_ms));
+    disk.SetCapacity(1 << 20);
+    disk.SetOutage(sim::Outage::kNone);
+    const auto& reported = cluster.at(1).info.disks.directories;
+    ASSERT_TRUE(cluster.RunUntil([&] { return reported.contains("/b") && reported.at("/b") == "full"; }));
+    disk.SetCapacity(4 << 20);
+    cluster.Run(absl::Seconds(5));
+    EXPECT_THAT(reported, ::testing::IsEmpty()) << offline_ms;
+  }
+}
+
 TEST(LogDirectories, B24NewReplicasAreSpreadByFreeSpace) {
   TwoDirectories cluster(1);
   cluster.disk(1, 0).SetCapacity(1 << 20);
