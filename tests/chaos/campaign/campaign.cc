@@ -132,7 +132,12 @@ class Campaign {
     nemesis_.emplace(cluster_.get(), &network_, bad_disk_,
                      Common(kinds_, Nemesis::Kinds(options_.servers, options_.secure)), random_.Next());
     const absl::Time end = absl::Now() + options_.length;
+    absl::Time reported = absl::Now();
     while (absl::Now() < end || !Missing().empty()) {
+      if (absl::Now() - reported > absl::Minutes(5)) {
+        reported = absl::Now();
+        std::cerr << faults_.size() << " faults so far, " << absl::ToInt64Minutes(end - reported) << " minutes left\n";
+      }
       if (absl::Now() > end + kOvertimeMax)
         return absl::DeadlineExceededError(absl::StrCat("there was no moment for ", absl::StrJoin(Missing(), ", ")));
       Wait(500, 2000);

@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -36,7 +37,8 @@ void SmallDisk::Fill() {
   // A server may write and delete meanwhile: until nothing is left.
   off_t size = 0;
   for (struct statvfs disk{}; fstatvfs(file, &disk) == 0 && disk.f_bavail > 0;) {
-    const auto free = static_cast<off_t>(disk.f_bavail * disk.f_frsize);
+    // In pieces: an allocation of all free space is undone whenever a server takes one block during it.
+    const auto free = std::min(static_cast<off_t>(disk.f_bavail * disk.f_frsize), off_t{64} << 10);
     if (posix_fallocate(file, size, free) == 0) size += free;
   }
   close(file);
