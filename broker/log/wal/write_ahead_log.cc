@@ -135,15 +135,19 @@ void WriteAheadLog::FlushNext() {
         --flushing_;
         return FlushNext();
       }
-      if (!IsShortage(status)) return parts_.on_fatal(status);
-      parts_.files->OnOutOfDescriptors();
-      parts_.loop->PostAfter(kShortagePause, scope_.Bind([this, sync] {
+      RetryOrFail(status, [this, sync] {
         to_flush_.push_back(sync);
         --flushing_;
         FlushNext();
-      }));
+      });
     }));
   }
+}
+
+void WriteAheadLog::RetryOrFail(const absl::Status& status, absl::AnyInvocable<void()> retry) {
+  if (!IsShortage(status)) return parts_.on_fatal(status);
+  parts_.files->OnOutOfDescriptors();
+  parts_.loop->PostAfter(kShortagePause, scope_.Bind(std::move(retry)));
 }
 
 // ---- releases ----
@@ -166,11 +170,10 @@ void WriteAheadLog::FlushNextKept() {
   const bool deleted = found != replicas_.end() && found->second.deleted;
   if (deleted) found->second.flushing = true;
   auto finish = scope_.Bind([this](const absl::Status& status) {
-    if (!status.ok() && !IsShortage(status)) return parts_.on_fatal(status);
+    if (!status.ok()) return RetryOrFail(status, [this] { FlushNextKept(); });
     auto [replica, then] = std::move(kept_.front());
     kept_.pop_front();
-    // After a shortage, the next flush or the release syncs it.
-    if (status.ok() && replicas_.contains(replica) && replicas_.at(replica).flushing) OnFlushed(replica);
+    if (replicas_.contains(replica) && replicas_.at(replica).flushing) OnFlushed(replica);
     if (!kept_.empty()) FlushNextKept();
     then();
   });

@@ -78,6 +78,7 @@ class WriteAheadLog {
   void MaybeFlush();
   void FlushNext();
   void FlushNextKept();
+  void RetryOrFail(const absl::Status& status, absl::AnyInvocable<void()> retry);
   Sync SegmentSync(const std::string& replica) const;
   Sync DirectorySync() const;
   absl::Status WriteReleases(const std::vector<std::string>& replicas);

@@ -79,6 +79,18 @@ TEST_F(WalOfKeptReplicaTest, B30ItIsSyncedBeforeItsEntriesAreOverwritten) {
   ExpectBothRecordsAfterAPowerCut();
 }
 
+TEST_F(WalOfKeptReplicaTest, B30AFailedSyncIsReportedAlsoAfterAShortage) {
+  h_.disk.SetMaxOpenFiles(0);
+  h_.RunAnyTask();  // the sync, whose result is yet to reach the loop
+  h_.disk.SetMaxOpenFiles(1000);
+  h_.disk.FailSync(sim::Fault::kIo);
+  h_.Settle();
+  EXPECT_EQ(h_.failure, absl::OkStatus());
+  h_.Settle();  // the pause ends
+  EXPECT_FALSE(h_.failure.ok());
+  ExpectBothRecordsAfterAPowerCut();
+}
+
 TEST_F(WalOfKeptReplicaTest, ALaterReleaseDoesNotSyncItAgain) {
   h_.Settle();
   const uint64_t syncs = h_.disk.syncs();
