@@ -15,7 +15,7 @@
 namespace synod::testing {
 namespace {
 
-// Between fork and exec only async-signal-safe calls: the test has threads.
+// Only system calls: until the exec, the child shares the test's memory.
 [[noreturn]] void BecomeServer(char** arguments, int log, char** environment) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   dup2(log, STDOUT_FILENO);
@@ -62,7 +62,8 @@ absl::Status ServerProcess::Start() {
   std::vector<char*> arguments = {const_cast<char*>(program_.c_str())};
   for (const std::string& argument : arguments_) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);
-  const pid_t pid = fork();
+  // fork() would stall all threads while it copies the page tables of a long campaign's histories.
+  const pid_t pid = vfork();
   SYNOD_CHECK(pid >= 0);
   if (pid == 0) BecomeServer(arguments.data(), log, environment.data());
   close(log);
