@@ -58,10 +58,10 @@ void Completion::Send(Step step, int failures) {
   }
   constexpr int kFailuresPerWarning = 40;  // at least ten seconds
   if (failures > 0 && failures % kFailuresPerWarning == 0) {
-    SLOG_WARN_LIMITED("producer {}: its transaction is decided, but waits for {}; check broker {} and `synod health`",
+    SLOG_WARN_LIMITED("producer {}: its transaction is decided, but waits for {}; check {} and `synod health`",
                       step.producer_id,
                       step.group_id ? "group " + *step.group_id : TopicPartition({topic, step.partition}).ToString(),
-                      broker.value());
+                      broker == kNoBroker ? "why no broker serves it" : "broker " + std::to_string(broker.value()));
   }
   channel_->Send(broker, step, scope_.Bind([this, step, failures](const StepResult& result) {
     if (result.error == ErrorCode::kNone) return OnConfirmed();
