@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/znode_layout.h"
+
 namespace synod::broker::coordination {
 
 using cluster::ZnodeChange;
@@ -85,7 +87,7 @@ int64_t ImageFeed::Complete(const std::vector<ZnodeEvent>& events, int64_t zxid)
   for (const ZnodeEvent& event : events) {
     if (event.deleted || event.node.has_value()) {
       unseen_.erase(event.path);
-    } else {
+    } else if (cluster::ParseImagePath(event.path).kind != cluster::ImagePath::Kind::kOther) {
       unseen_.emplace(event.path, event.zxid);
     }
   }

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/coordination/many_reads.h"
+#include "coordinator/client/broker_znodes.h"
 
 namespace synod::broker::coordination {
 namespace {
@@ -85,6 +86,7 @@ class TreeReading : public std::enable_shared_from_this<TreeReading> {
                               parents_[i].size() > kPartitionsMin;
       for (const std::string& name : parent.children) {
         std::string path = absl::StrCat(parents_[i] == "/" ? "" : parents_[i], "/", name, partitions ? "/state" : "");
+        if (parents_[i] == "/" && std::ranges::count(client::kClusterRoots, path) == 0) continue;
         if (path != cluster::kGroupsPath && path != cluster::kTransactionsPath) names_.push_back(std::move(path));
       }
     }

@@ -16,9 +16,9 @@ struct TreeContent {
   int64_t newest = 0;
 };
 
-// Everything but /consumers below the client's root. `done` runs on the client's thread. The parts are read side by
-// side and may show different states, each as of the call or later: what changes meanwhile must be known from
-// elsewhere.
+// The brokers' own znodes, without those of groups and transactions. `done` runs on the client's thread. The parts are
+// read side by side and may show different states, each as of the call or later: what changes meanwhile must be known
+// from elsewhere.
 void ReadTree(client::Client* client, absl::AnyInvocable<void(client::Result<TreeContent>)> done);
 
 }  // namespace synod::broker::coordination

@@ -54,6 +54,14 @@ TEST_F(ImageFeedTest, NothingIsShownBeforeTheTreeWasRead) {
   EXPECT_EQ(Value(image_, "u"), "2");
 }
 
+TEST_F(ImageFeedTest, TheDataOfOtherApplicationsIsNotAwaited) {
+  feed_.OnEvents({{5, false, std::nullopt, "/app/counter"}}, 5);
+  feed_.OnTree({Config("t", 1, 3, 3)}, 3);
+  EXPECT_EQ(image_.zxid(), 5);
+  feed_.OnEvents({{6, false, std::nullopt, "/app/counter"}}, 6);
+  EXPECT_EQ(image_.zxid(), 6);
+}
+
 // The reading shows a change of zxid 9, and one of zxid 8 is not in it: the image waits for the stream to come that
 // far.
 TEST_F(ImageFeedTest, ATreeAheadOfTheStreamWaits) {
