@@ -176,7 +176,8 @@ def the_decoder_is_confined_and_replaced(state):
         return state.api.get("/topic/records", name="json")["records"][0]["decoded_value"]["json"]["text"]
 
     equal(decoded(), WRITTEN["json"][0])
-    (child,) = (pid for task in Path(f"/proc/{state.server.process.pid}/task").iterdir() for pid in (task / "children").read_text().split())
+    children = (pid for task in Path(f"/proc/{state.server.process.pid}/task").iterdir() for pid in (task / "children").read_text().split())
+    (child,) = (pid for pid in children if Path(f"/proc/{pid}/comm").read_text(encoding="ascii") != "synod-teardown\n")
     status = Path(f"/proc/{child}/status").read_text(encoding="ascii")
     check("Seccomp:\t2" in status and "NoNewPrivs:\t1" in status, status)
     ended = os.pidfd_open(int(child))
