@@ -35,7 +35,9 @@ class ChangeWorkload::Worker {
     Took(client_->Create(directory_ + "/set", "0"));
     while (!load_->stopping_ && !failed_) {
       Step();
-      if (load_->options_.after_step) load_->options_.after_step(number_);
+      const auto& after =
+          std::exchange(refused_, false) ? load_->options_.after_disk_refusal : load_->options_.after_step;
+      if (after) after(number_);
     }
     (void)client_->Close();
   }
@@ -56,18 +58,18 @@ class ChangeWorkload::Worker {
       }
       case 3: {
         auto put = client_->Put(directory_ + "/put", value);
-        if (!put.ok()) return Fail(put.error().ToString());
+        if (!put.ok()) return Fail(put.error());
         return Remember(put->created ? Type::kCreated : Type::kDataChanged, directory_ + "/put", *put);
       }
       case 4: {
         auto deleted = client_->Delete(directory_ + "/put", client::DeleteOptions{-1, true});
-        if (!deleted.ok()) return Fail(deleted.error().ToString());
+        if (!deleted.ok()) return Fail(deleted.error());
         if (deleted->deleted == 1) Remember(Type::kDeleted, directory_ + "/put", *deleted);
         return;
       }
       default: {
         auto set = client_->Set(directory_ + "/set", value);
-        if (!set.ok()) return Fail(set.error().ToString());
+        if (!set.ok()) return Fail(set.error());
         return Remember(Type::kDataChanged, directory_ + "/set", *set);
       }
     }
@@ -77,14 +79,14 @@ class ChangeWorkload::Worker {
     return Operation::Create(directory_ + "/s-", value, client::CreateMode::kPersistentSequential);
   }
   void Sequential(const client::Result<client::Created>& created) {
-    if (!created.ok()) return Fail(created.error().ToString());
+    if (!created.ok()) return Fail(created.error());
     Remember(Type::kCreated, created->path, *created);
     CountSequential();
   }
   template <typename Outcome>
   void InMulti(const client::Result<Outcome>& outcome) {
-    if (!outcome.ok()) return Fail(outcome.error().ToString());
-    if (!outcome->error.ok()) return Fail(outcome->error.ToString());
+    if (!outcome.ok()) return Fail(outcome.error());
+    if (!outcome->error.ok()) return Fail(outcome->error);
     client::Written written;
     written.zxid = outcome->zxid;
     written.repeated_reply = outcome->repeated_reply;
@@ -92,7 +94,7 @@ class ChangeWorkload::Worker {
     CountSequential();
   }
   void Took(const client::Result<client::Created>& created) {
-    if (!created.ok()) return Fail(created.error().ToString());
+    if (!created.ok()) return Fail(created.error());
     Remember(Type::kCreated, created->path, *created);
   }
   void Remember(Type type, const std::string& path, const client::Written& written) {
@@ -104,6 +106,10 @@ class ChangeWorkload::Worker {
   void CountSequential() {
     std::lock_guard lock(load_->mutex_);
     ++load_->sequential_[directory_];
+  }
+  void Fail(const client::Error& error) {
+    refused_ = error.code == client::ErrorCode::kRefusedDisk && load_->options_.after_disk_refusal;
+    if (!refused_) Fail(error.ToString());
   }
   void Fail(const std::string& why) {
     failed_ = true;
@@ -117,6 +123,7 @@ class ChangeWorkload::Worker {
   std::unique_ptr<BlockingClient> client_;
   int values_ = 0;
   bool failed_ = false;
+  bool refused_ = false;  // the current step, for lack of disk space
 };
 
 ChangeWorkload::~ChangeWorkload() {

@@ -26,6 +26,8 @@ struct ChangeWorkloadOptions {
   uint64_t seed = 1;
   // Called by each client's thread (they count from 0) after each step, which is one operation. It may take its time.
   std::function<void(int client)> after_step;
+  // Called in its place if the step was refused for lack of disk space. Without it, such a refusal is a failure.
+  std::function<void(int client)> after_disk_refusal;
 };
 
 // Each client is a thread with a session of its own: sequential creates alone, in a multi and in a transaction, sets,

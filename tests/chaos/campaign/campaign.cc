@@ -104,6 +104,7 @@ class Campaign {
     load.session_timeout = absl::Seconds(4);
     load.seed = options_.seed;
     load.tls = cluster_->TlsOf("app");
+    load.disk_refusals = &disk_refusals_;
     std::vector makers{
         RegisterLoad, ZooKeeperRegisterLoad, ElementsLoad, LockLoad, EphemeralLoad, WatchLoad, AppendLoad, QueueLoad};
     if (options_.brokers) {
@@ -223,10 +224,20 @@ class Campaign {
       Check(absl::StrCat(loads_[i]->name(), ": ", loads_[i]->promise()),
             wrong.empty() ? absl::OkStatus() : absl::InternalError(wrong.substr(0, 2000)));
     }
+    JudgeDiskRefusals();
     if (mended) {
       Check("the servers' digests agree", cluster_->WaitEqualDigests(cluster_->ids(), absl::Seconds(60)).status());
       if (brokers_ != nullptr) Check("the brokers' replicas are in sync", brokers_->WaitInSync(absl::Seconds(60)));
     }
+  }
+
+  void JudgeDiskRefusals() {
+    const std::vector<OperationTime> refusals = disk_refusals_.All();
+    const auto wrong = std::ranges::count_if(refusals, [this](const OperationTime& write) {
+      return !MayLackDiskSpace(faults_, write.invoked, write.returned);
+    });
+    Check(absl::StrCat("one full disk alone refuses no write (", refusals.size(), " refusals)"),
+          wrong == 0 ? absl::OkStatus() : absl::InternalError(absl::StrCat(wrong, " refusals without a second fault")));
   }
 
   // The closing phases, with a producer and consumers that go on through both.
@@ -357,6 +368,7 @@ class Campaign {
   std::optional<Nemesis> nemesis_;
   std::unique_ptr<BrokerCluster> brokers_;
   std::map<std::string, std::string> kafka_login_;
+  OperationLog disk_refusals_;
   std::vector<std::unique_ptr<Load>> loads_;
   bool loads_stopped_ = false;  // until then, their threads still write the histories
   std::vector<Fault> faults_;

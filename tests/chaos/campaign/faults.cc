@@ -4,6 +4,21 @@
 
 namespace synod::testing {
 
+bool MayLackDiskSpace(const std::vector<Fault>& faults, int64_t begin, int64_t end) {
+  // A coordinator looks at its disk once a second, and then tells its peers.
+  constexpr int64_t kNanosUntilSpaceIsNoticed = 2'000'000'000;
+  bool full_disk = false, other_fault = false;
+  for (const Fault& fault : faults) {
+    if (fault.begin > end || fault.kind.starts_with("broker-")) continue;
+    if (fault.kind == kFillDisk) {
+      full_disk |= begin <= fault.end + kNanosUntilSpaceIsNoticed;
+    } else {
+      other_fault |= begin <= fault.end;
+    }
+  }
+  return full_disk && other_fault;
+}
+
 std::string FaultDeck::Draw(Random& random, absl::FunctionRef<bool(const std::string&)> possible) {
   std::vector<std::string> next;
   int round = 0, last = 0;

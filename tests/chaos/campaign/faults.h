@@ -18,6 +18,12 @@ struct Fault {
   int64_t end = 0;  // when all was mended, and everybody ready
 };
 
+inline constexpr char kFillDisk[] = "fill-disk";
+
+// Whether the ensemble may refuse a write of this interval for lack of disk space (L11). Only one coordinator's disk is
+// ever full, so a second fault must keep another coordinator away.
+bool MayLackDiskSpace(const std::vector<Fault>& faults, int64_t begin, int64_t end);
+
 // Draws kinds of fault: each comes once before any comes again, as far as it can come at that moment. One thread.
 class FaultDeck {
  public:

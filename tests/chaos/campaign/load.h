@@ -64,6 +64,7 @@ struct LoadOptions {
   uint64_t seed = 1;
   client::TlsContext tls;                    // null: plaintext
   std::map<std::string, std::string> kafka;  // librdkafka's properties for TLS and SASL
+  OperationLog* disk_refusals = nullptr;     // WatchLoad's writes that were refused for lack of disk space
 };
 
 // Start, Stop and Judge are called once each, in this order, by one thread.

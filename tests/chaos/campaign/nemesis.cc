@@ -15,7 +15,6 @@ namespace synod::testing {
 namespace {
 
 constexpr absl::Duration kUntilReady = absl::Seconds(60);
-constexpr char kFillDisk[] = "fill-disk";
 constexpr char kTakeBackup[] = "backup";
 constexpr char kRenew[] = "renew-certificates";
 

@@ -26,11 +26,8 @@ class Watches final : public Load {
     load.tls = options.tls;
     load.clients = kChangers;
     load.seed = options.seed;
-    load.after_step = [this](int client) {
-      log_.Add(client, {began_[static_cast<size_t>(client)], CampaignNow(), true, true});
-      absl::SleepFor(kBetweenChanges);
-      began_[static_cast<size_t>(client)] = CampaignNow();
-    };
+    load.after_step = [this](int client) { EndStep(client, &log_, /*acknowledged=*/true); };
+    load.after_disk_refusal = [this](int client) { EndStep(client, options_.disk_refusals, /*acknowledged=*/false); };
     changes_ = std::make_unique<ChangeWorkload>(std::move(load));
   }
   std::string name() const override { return "watches"; }
@@ -97,6 +94,13 @@ class Watches final : public Load {
   }
 
  private:
+  void EndStep(int client, OperationLog* log, bool acknowledged) {
+    int64_t& began = began_[static_cast<size_t>(client)];
+    log->Add(client, {began, CampaignNow(), true, acknowledged});
+    absl::SleepFor(kBetweenChanges);
+    began = CampaignNow();
+  }
+
   const LoadOptions options_;
   std::vector<int64_t> began_;  // each by its client's thread
   Seen by_stream_;
