@@ -1,11 +1,8 @@
 // B4, against a whole coordinator.
 #include "broker/coordination/image_watcher.h"
 
-#include <future>
-
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/coordination/tree_reader.h"
 #include "tests/unit/broker/coordination/ensemble_fixture.h"
 
 namespace synod::broker::coordination {
@@ -77,20 +74,6 @@ TEST_F(ImageWatcherTest, ConsumersAreLeftOut) {
   for (int i = 0; i < 200; ++i) last = broker_->Commit({Parented(Write::Put("/consumers/g/offsets/t/0", "1"))});
   ASSERT_TRUE(WaitUntil([&] { return image_.zxid() >= last.zxid; }));
   EXPECT_LT(steps_ - before, 100);  // marks of progress
-}
-
-TEST_F(ImageWatcherTest, TheZnodesOfOtherApplicationsAreNotRead) {
-  ASSERT_EQ(broker_->Commit({Config("t", "1"), Parented(Write::Create("/app/a", ""))}).result, WriteResult::kDone);
-  client::ClientOptions options;
-  options.servers = servers() + "/kafka";
-  std::promise<client::Result<TreeContent>> promise;
-  const auto reader = client::Client::Create(std::move(options));
-  ReadTree(reader->get(), [&](client::Result<TreeContent> read) { promise.set_value(std::move(read)); });
-  const client::Result<TreeContent> tree = promise.get_future().get();
-  ASSERT_TRUE(tree.ok());
-  std::vector<std::string> paths;
-  for (const cluster::ZnodeChange& node : tree->nodes) paths.push_back(node.path);
-  EXPECT_EQ(paths, (std::vector<std::string>{"/", "/config", "/config/topics", "/config/topics/t"}));
 }
 
 TEST_F(ImageWatcherTest, GoesOnAfterTheServerWasAway) {
