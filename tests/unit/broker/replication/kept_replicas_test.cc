@@ -15,7 +15,7 @@ class KeptTopicCluster {
  public:
   static constexpr TopicId kNewId{{9, 9}};
 
-  KeptTopicCluster() {
+  explicit KeptTopicCluster(bool hold_syncs = false) {
     brokers.CreateTopic("t", {1}, 6);
     brokers.Run(absl::Milliseconds(50));
     for (int i = 0; i < 9; ++i) {
@@ -24,6 +24,7 @@ class KeptTopicCluster {
       written[sent->offset] = sent->value;
     }
     id = brokers.Replica(1)->topic_id();
+    if (hold_syncs) brokers.at(1).syncs.Hold();
     Store(cluster::KeptTopic{1000, 6, 6}, {cluster::Write::DeleteTree(cluster::TopicPath("t"))});
     brokers.Run(absl::Seconds(2));
   }
@@ -68,11 +69,12 @@ TEST(KeptReplicas, B30TheyAreGivenUpBeforeTheDiskIsFull) {
   }
 }
 
-TEST(KeptReplicas, B30TheyGetTheirNewIdAndNameThroughAPowerCutAtEverySync) {
+// While the background syncs are held, the last records are durable only in the write-ahead log, under the old id.
+void UndeleteWithAPowerCutAtEverySync(bool hold_syncs) {
   uint64_t syncs = 0;
   for (bool cut = true; cut; ++syncs) {
     SCOPED_TRACE(syncs);
-    KeptTopicCluster kept;
+    KeptTopicCluster kept(hold_syncs);
     ReplicaCluster& brokers = kept.brokers;
     brokers.on_fatal = [](const absl::Status&) {};
     brokers.checks_invariants = false;
@@ -92,6 +94,10 @@ TEST(KeptReplicas, B30TheyGetTheirNewIdAndNameThroughAPowerCutAtEverySync) {
   }
   EXPECT_GT(syncs, 20u);
 }
+
+TEST(KeptReplicas, B30TheyGetTheirNewIdAndNameThroughAPowerCutAtEverySync) { UndeleteWithAPowerCutAtEverySync(false); }
+
+TEST(KeptReplicas, B29TheirLastRecordsAreSyncedBeforeTheirIdChanges) { UndeleteWithAPowerCutAtEverySync(true); }
 
 }  // namespace
 }  // namespace synod::broker::replication
