@@ -222,5 +222,14 @@ TEST_F(CliProcess, QuotasTransactionsAndCountsWorkAsTheHelpSays) {
   ASSERT_EQ(Synod({"rm", "-R", "/app"}), 0) << Content("out.err");
 }
 
+TEST_F(CliProcess, ARefusedTransactionNamesABranchOnlyIfOneWasChosen) {
+  ASSERT_EQ(Synod({"create", "/secret", "x", "--acl", "world:anyone:w"}), 0) << Content("out.err");
+  EXPECT_NE(Synod({"txn", "--text", "if value /secret = x; then create /a"}), 0);
+  EXPECT_THAT(Content("out.err"), HasSubstr("NoAuth"));
+  EXPECT_EQ(Content("out"), "");
+  EXPECT_EQ(Synod({"txn", "--text", "if exists /a; then check /a; else create /secret"}), 1);
+  EXPECT_THAT(Content("out"), HasSubstr("do not hold: else"));
+}
+
 }  // namespace
 }  // namespace synod::testing

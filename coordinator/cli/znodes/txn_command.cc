@@ -52,7 +52,9 @@ int Txn(Environment& env, const TxnOptions& o) {
   if (client == nullptr) return kExitUsage;
   auto outcome = client->Txn(txn->compares, txn->then_operations, txn->else_operations);
   if (!outcome.ok()) return env.Fail(outcome.error(), "the transaction");
-  if (!env.settings.json) {
+  // A full disk, or a condition that may not be read, refuses the transaction before a branch is chosen.
+  const bool chose_branch = outcome->error.ok() || !outcome->results.empty();
+  if (chose_branch && !env.settings.json) {
     env.io.out << (outcome->succeeded ? "The conditions hold: then" : "The conditions do not hold: else") << std::endl;
   }
   const auto& branch = outcome->succeeded ? txn->then_operations : txn->else_operations;
