@@ -53,7 +53,8 @@ class ChangeWorkload::Worker {
       case 2: {
         auto outcome =
             client_->Txn({client::Compare::Exists(directory_)}, {Operation::Check(directory_), SequentialOp(value)});
-        if (outcome.ok() && !outcome->succeeded) return Fail("a condition that holds was called false");
+        if (outcome.ok() && outcome->error.ok() && !outcome->succeeded)
+          return Fail("a condition that holds was called false");
         return InMulti(outcome);
       }
       case 3: {
