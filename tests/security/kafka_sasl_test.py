@@ -129,7 +129,9 @@ def sessions_end_unless_they_are_renewed(site):
 
 
 def cve_2022_34917_claimed_sizes_allocate_nothing(site):
-    broker = start(site, {"synod.authentication.timeout.ms": 600000})
+    # By default jemalloc maps address space in steps of several MiB, which VmData counts whether they are used or not.
+    with mock.patch.dict(os.environ, MALLOC_CONF="retain:false"):
+        broker = start(site, {"synod.authentication.timeout.ms": 600000})
     for size in (524289, 100 << 20, 0x7FFFFFFF, -1):
         equal(Wire(broker).ask(struct.pack(">i", size)), None, f"a frame of {size} bytes")
     brokers.wait_for_log(broker, "sasl.server.max.receive.size=524288")
