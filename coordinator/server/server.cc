@@ -407,8 +407,8 @@ void Server::Impl::CheckDisk() {
     disk_low = low;
     if (low) {
       SLOG_WARN(
-          "the disk is nearly full; free some space: while a majority of servers is low on space, writes that add data "
-          "are rejected");
+          "the disk is nearly full; free some space: writes that add data are rejected unless a majority of the "
+          "voters is reachable and has space");
     } else {
       SLOG_INFO("the disk has enough free space again");
     }
