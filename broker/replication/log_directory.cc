@@ -96,11 +96,10 @@ absl::Status LogDirectory::Open() {
   for (const TopicPartition& name : names) found.replicas[name] = TopicId();
   SYNOD_ASSIGN_OR_RETURN(found.copies, ListReplicas(files(), path() + kCopyFolder));
   SYNOD_ASSIGN_OR_RETURN(found.ready, ListReplicas(files(), path() + kReadyFolder));
-  // A move may have ended between a rename and its sync. What was seen here must not be undone by a power cut.
-  if (files()->IsDirectory(path() + kReadyFolder)) {
-    SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
-    SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
-  }
+  // A move or the creation of a replica may have ended before its sync, and a log that has a checkpoint takes its
+  // directory for durable. What was seen here must not be undone by a power cut.
+  if (files()->IsDirectory(path() + kReadyFolder)) SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
+  SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
   found.high_watermarks = ReadHighWatermarks(files(), path());
   std::unique_ptr<ReplicaJournal> journal = NewJournal();
   SYNOD_RETURN_IF_ERROR(journal->Load());
