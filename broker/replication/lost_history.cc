@@ -68,7 +68,8 @@ bool LostHistory::LeftOut(const Partition& partition) const {
 
 void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_id,
                               cluster::ReplicaReport* report) const {
-  if (const Partition* const partition = parts_.hosted->Find(topic_id, name.partition)) {
+  if (Partition* const partition = parts_.hosted->Find(topic_id, name.partition)) {
+    partition->OnCandidate();
     report->last_epoch = partition->log()->last_epoch();
     report->end_offset = partition->log()->end_offset();
     report->damaged = partition->log()->damaged_from() >= 0;

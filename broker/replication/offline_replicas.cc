@@ -10,8 +10,8 @@ namespace synod::broker::replication {
 void OfflineReplicas::OnClosed(const Partition& partition) {
   const TopicPartition& name = partition.name();
   const LeaderEpoch epoch = std::max(partition.epoch(), LastClosed(name, partition.topic_id()).epoch);
-  closed_[name] = {partition.topic_id(), epoch, partition.high_watermark(),
-                   partition.own_offset() > 0 || partition.high_watermark() > 0, partition.broken()};
+  closed_[name] = {partition.topic_id(), epoch, partition.high_watermark(), partition.MayHaveReported(),
+                   partition.broken()};
   Add(name, partition.topic_id());
 }
 
@@ -62,7 +62,7 @@ void OfflineReplicas::ReportSoon() {
 
 void OfflineReplicas::CheckInvariants() const {
   for (const auto& [name, closed] : closed_)
-    SYNOD_CHECK(!closed.must_exist || parts_.hosted->Find(name) == nullptr)
+    SYNOD_CHECK(!closed.must_exist() || parts_.hosted->Find(name) == nullptr)
         << name.ToString() << " is closed and hosted";
 }
 

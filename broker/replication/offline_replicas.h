@@ -24,8 +24,10 @@ class OfflineReplicas {
     TopicId id;
     LeaderEpoch epoch = kNoEpoch;
     int64_t high_watermark = 0;
-    bool must_exist = false;  // it has reported records, and was not opened since
-    bool broken = false;      // by an invariant: its files stay as they are until the broker restarts
+    std::optional<bool> reported;  // Partition::MayHaveReported; unset once it is opened again
+    bool broken = false;           // by an invariant: its files stay as they are until the broker restarts
+
+    bool must_exist() const { return reported.value_or(false); }
   };
   // None is null but `on_report`; all outlive the object.
   struct Parts {

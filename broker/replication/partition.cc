@@ -14,13 +14,14 @@
 namespace synod::broker::replication {
 
 Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
-                     std::unique_ptr<log::PartitionLog> log, int64_t high_watermark)
+                     std::unique_ptr<log::PartitionLog> log, int64_t high_watermark, std::optional<bool> reported)
     : surroundings_(surroundings),
       name_(std::move(name)),
       directory_(directory),
       log_(std::move(log)),
       high_watermark_(
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
+      reported_(reported.value_or(high_watermark_ > 0)),
       damage_(std::make_unique<LogDamage>(this, surroundings)) {
   log_->SettleMarkers(high_watermark_);
 }
@@ -39,6 +40,7 @@ void Partition::Retire() {
 void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log) {
   tail_copy_.reset();
   damage_->Reset();
+  reported_ = MayHaveReported();
   directory_ = directory;
   log_ = std::move(log);
   log_->SettleMarkers(high_watermark_);
@@ -49,6 +51,10 @@ void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::Partiti
 }
 
 int64_t Partition::own_offset() const { return needs_sync_ ? log_->synced_offset() : log_->end_offset(); }
+
+bool Partition::MayHaveReported() const {
+  return reported_ || own_offset() > 0 || (!surroundings_->options->sync_before_ack && high_watermark_ > 0);
+}
 
 int64_t Partition::ReadLimit(Isolation isolation) const {
   if (isolation == Isolation::kReplica) return log_->end_offset();
@@ -154,6 +160,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
                                           log_->end_offset(), ", ISR ", ToString(state.isr)));
   }
+  OnCandidate();
   role_ = Role::kLeader;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;

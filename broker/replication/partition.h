@@ -95,9 +95,10 @@ class Partition {
     kFollower
   };
 
-  // `high_watermark`: the last one known before the restart, or 0.
+  // `high_watermark`: the last one known before the restart, or 0. `reported`: what MayHaveReported said when a
+  // failure closed the replica, if one did.
   Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
-            std::unique_ptr<log::PartitionLog> log, int64_t high_watermark);
+            std::unique_ptr<log::PartitionLog> log, int64_t high_watermark, std::optional<bool> reported);
   ~Partition();
   Partition(const Partition&) = delete;
 
@@ -120,6 +121,11 @@ class Partition {
   int64_t ReadLimit(Isolation isolation) const;
   // What this replica may say it has: its synced end, or its end if the broker is told not to sync (B6).
   int64_t own_offset() const;
+  // Whether the cluster may count on any of its records (B23). A follower's high watermark does not show that, because
+  // it also covers fetched records that are not synced yet.
+  bool MayHaveReported() const;
+  // It leads, or may be elected for its log, so the cluster counts on its committed records even before their sync.
+  void OnCandidate() { reported_ |= high_watermark_ > 0; }
 
   // ---- what the image says ----
   // `state` names this broker with its present registration. Called again for every later state and assignment.
@@ -266,6 +272,7 @@ class Partition {
   LeaderEpoch agreed_in_ = kNoEpoch;  // following: the last epoch whose leader accepted its offset
   std::optional<Leadership> leadership_;
   int64_t high_watermark_;
+  bool reported_;                         // although own_offset() may be 0, as when a log was just opened
   int64_t leader_high_watermark_ = 0;     // as last fetched in this epoch
   int64_t leader_purged_offset_ = 0;      // as last fetched
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // following: as the state says

@@ -73,7 +73,7 @@ absl::StatusOr<ReplicaOpener::Found> ReplicaOpener::FindDirectory(LogDirectory* 
   SYNOD_ASSIGN_OR_RETURN(const TopicId found, ReadReplicaTopicId(directory->files(), path));
   if (found == topic_id) return Found::kUsable;
   SYNOD_RETURN_IF_ERROR(directory->CheckMissing(name));
-  if (parts_.offline->LastClosed(name, topic_id).must_exist) {
+  if (parts_.offline->LastClosed(name, topic_id).must_exist()) {
     SLOG_ERROR_LIMITED("{} is missing since its log directory failed; restart the broker to copy it from the leader",
                        name.ToString());
     parts_.offline->Add(name, topic_id);
@@ -113,12 +113,12 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   if (!log.ok()) return OnNotOpened(directory, name, log.status()), nullptr;
   postponed_.erase(name);
   const auto mark = directory->contents()->high_watermarks.extract({topic_id, name.partition});
-  const int64_t high_watermark =
-      std::max(mark.empty() ? 0 : mark.mapped(), parts_.offline->LastClosed(name, topic_id).high_watermark);
+  const OfflineReplicas::Closed closed = parts_.offline->LastClosed(name, topic_id);
+  const int64_t high_watermark = std::max(mark.empty() ? 0 : mark.mapped(), closed.high_watermark);
   parts_.offline->OnOpened(name);
   if (directory->slow()) parts_.offline->ReportSoon();
-  return parts_.hosted->Add(
-      std::make_shared<Partition>(parts_.surroundings, directory, name, *std::move(log), high_watermark));
+  return parts_.hosted->Add(std::make_shared<Partition>(parts_.surroundings, directory, name, *std::move(log),
+                                                        high_watermark, closed.reported));
 }
 
 void ReplicaOpener::OnNotOpened(LogDirectory* directory, const TopicPartition& name, const absl::Status& status) {
