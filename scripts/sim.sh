@@ -24,6 +24,7 @@ while (($# > 0)); do
     *) arguments+=("$1"); shift ;;
   esac
 done
+export MALLOC_CONF=${MALLOC_CONF:-thp:always}  # huge pages save about a tenth of the time
 # Several searches may start at once.
 flock scripts/sim.sh scripts/build.sh release synod-sim >&2
 [[ -n $hours ]] || exec build/release/bin/synod-sim "${arguments[@]}"

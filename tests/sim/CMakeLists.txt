@@ -2,7 +2,8 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER sources EXCLUDE REGEX "(/main|_test)\\.cc$")
 synod_test_library(sim SOURCES ${sources} OPTIMIZED DEPS sim_disk coordinator_service coordinator_storage coordinator_node
-  coordinator_statemachine coordinator_watches coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc coordinator_client test_support)
+  coordinator_statemachine coordinator_watches coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc coordinator_client test_support
+  synod_allocator)
 
 # The same for brokers and their clients, on an ensemble.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/brokers/*.cc)
