@@ -17,14 +17,7 @@ namespace {
 
 constexpr uint64_t kCopiedAtOnce = 512 << 10;
 constexpr absl::Duration kMovePause = absl::Milliseconds(200);
-
-// On the worker, so that it follows a step of the copy that is still running, and precedes the next copy.
-void RemoveCopy(const TopicPartition& name, const LogDirectory& target) {
-  if (!target.is_open()) return;
-  target.volume().worker->Post([files = target.volume().files, path = target.PathOf(name, kCopyFolder)] {
-    log::RemoveTree(files, path).IgnoreError();
-  });
-}
+constexpr absl::Duration kRemovalRetry = absl::Seconds(2);
 
 bool HasRoom(LogDirectory* target, uint64_t free_bytes, int64_t wanted) {
   const log::DiskSpace& space = *target->log_files()->space();
@@ -73,7 +66,25 @@ void DirectoryMoves::Cancel(const TopicPartition& name) {
   if (move.empty()) return;
   SLOG_INFO("{}: cancelled the move to {}", name.ToString(), move.mapped().target->path());
   parts_.find(name)->HoldCompaction(false);
-  RemoveCopy(name, *move.mapped().target);
+  RemoveUnusedCopy(name, move.mapped().target);
+}
+
+// On the worker, so that it follows a step of the copy that is still running, and precedes the next copy.
+void DirectoryMoves::RemoveUnusedCopy(const TopicPartition& name, const LogDirectory* target, bool is_retry) {
+  if (!target->is_open() || (moves_.contains(name) && moves_.at(name).target == target)) return;
+  auto retry = scope_.Bind([this, name, target, is_retry](const absl::Status& why) {
+    if (!is_retry) {
+      SLOG_WARN_LIMITED("{}: cannot delete its unfinished copy in {}, retrying: {}", name.ToString(), target->path(),
+                        std::string(why.message()));
+    }
+    parts_.loop->PostAfter(kRemovalRetry,
+                           scope_.Bind([this, name, target] { RemoveUnusedCopy(name, target, /*is_retry=*/true); }));
+  });
+  target->volume().worker->Post(
+      [files = target->volume().files, path = target->PathOf(name, kCopyFolder), loop = parts_.loop, retry] {
+        const absl::Status status = log::RemoveTree(files, path);
+        if (!status.ok()) loop->Post(std::bind_front(retry, status));
+      });
 }
 
 void DirectoryMoves::Resume() {
@@ -82,7 +93,7 @@ void DirectoryMoves::Resume() {
     for (const TopicPartition& name : std::exchange(target->contents()->copies, {})) {
       Partition* const partition = parts_.find(name);
       if (partition != nullptr && !moves_.contains(name)) Start(partition, target.get());
-      if (!moves_.contains(name) || moves_.at(name).target != target.get()) RemoveCopy(name, *target);
+      RemoveUnusedCopy(name, target.get());
     }
   }
 }

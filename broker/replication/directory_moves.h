@@ -50,6 +50,8 @@ class DirectoryMoves {
   void CheckInvariants() const;
 
  private:
+  // Retries while the target is online: a copy that stays takes space, and the next start would resume its move.
+  void RemoveUnusedCopy(const TopicPartition& name, const LogDirectory* target, bool is_retry = false);
   void Step(LogDirectory* target);
   void StepAfter(absl::Duration delay, LogDirectory* target);
   void Copy(const TopicPartition& name, const Move& move, uint64_t budget);

@@ -148,6 +148,38 @@ TEST(DirectoryMove, B25MoveResumesAfterARestartAndIsCancelledByAMoveBack) {
   EXPECT_EQ(cluster.Home(1), "/a");
 }
 
+// Cancels a move while its target cannot delete the copy, for too short a time to go offline.
+void CancelDuringATargetFault(MovingReplica& cluster, bool read_only) {
+  cluster.Throttle("4000");
+  ASSERT_EQ(cluster.Move("/b"), ErrorCode::kNone);
+  cluster.Run(absl::Seconds(2));
+  sim::SimDisk& target = cluster.disk(1, 1);
+  read_only ? target.SetOutage(sim::Outage::kReadOnly) : target.SetMaxOpenFiles(0);
+  ASSERT_EQ(cluster.Move("/a"), ErrorCode::kNone);
+  cluster.Run(absl::Seconds(3));
+  target.SetOutage(sim::Outage::kNone);
+  target.ClearFaults();
+  ASSERT_FALSE(target.Files("/b/moves/").empty());
+  ASSERT_EQ(cluster.at(1).replicas->directories().Find("/b")->failures(), 0u);
+}
+
+TEST(DirectoryMove, B25CancelledCopyIsDeletedWhenItsDiskWorksAgain) {
+  for (const bool read_only : {false, true}) {
+    MovingReplica cluster(40);
+    ASSERT_NO_FATAL_FAILURE(CancelDuringATargetFault(cluster, read_only));
+    cluster.ExpectOneWholeCopy();
+    EXPECT_EQ(cluster.Home(1), "/a");
+  }
+}
+
+TEST(DirectoryMove, B25LateDeletionOfACancelledCopySparesTheNextMove) {
+  MovingReplica cluster(40);
+  ASSERT_NO_FATAL_FAILURE(CancelDuringATargetFault(cluster, /*read_only=*/true));
+  ASSERT_EQ(cluster.Move("/b"), ErrorCode::kNone);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Home(1) == "/b"; }));
+  cluster.ExpectOneWholeCopy();
+}
+
 TEST(DirectoryMove, RefusesUnknownPathsUnknownReplicasAndFullDisks) {
   MovingReplica cluster(1);
   for (const char* const path : {"", "b", "/c", "/b/t-0"})
