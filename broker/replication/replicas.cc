@@ -165,6 +165,7 @@ void Replicas::UpdateAll() {
   std::set<std::string> names;
   for (const auto& [name, topic] : parts_.image->topics()) names.insert(name);
   for (const auto& [name, topic] : hosted_.topics()) names.insert(name);
+  for (const auto& [name, id] : offline_.all()) names.insert(name.topic);
   for (const std::string& name : names) UpdateTopic(name);
 }
 
@@ -174,10 +175,10 @@ void Replicas::UpdateTopic(const std::string& name) {
   hosted_.UpdateSettings(name);
   if (auto hosted = hosted_.topics().find(name); hosted != hosted_.topics().end())
     partitions = std::max(partitions, hosted->second.partitions.size());
-  // No reopened directory brings a broken replica up again, and its topic may be gone.
+  // The topic of an offline replica may be gone. One that waits for its directory is updated when that reopens.
   const auto& offline = offline_.all();
   for (auto it = offline.lower_bound({name, 0}); it != offline.end() && it->first.topic == name; ++it) {
-    if (offline_.LastClosed(it->first, it->second).broken)
+    if (directories_.all_open() || offline_.LastClosed(it->first, it->second).broken)
       partitions = std::max(partitions, static_cast<size_t>(it->first.partition) + 1);
   }
   for (size_t i = 0; i < partitions; ++i) Update({name, static_cast<int32_t>(i)});

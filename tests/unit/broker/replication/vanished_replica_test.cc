@@ -1,6 +1,9 @@
 // B23: a replica whose files are gone when its failed log directory works again.
 #include <gtest/gtest.h>
 
+#include <string>
+#include <utility>
+
 #include "broker/cluster/znode_codec.h"
 #include "tests/unit/broker/replication/two_directories.h"
 
@@ -109,6 +112,29 @@ TEST_F(VanishedReplicaTest, B23StaysOfflineIfItNeverLearnedThatItsRecordWasAckno
   ASSERT_EQ(cluster_.Replica(1)->high_watermark(), 0);
   FailDiskAndLoseReplica();
   ExpectOffline();
+}
+
+TEST_F(VanishedReplicaTest, B23IsNoLongerReportedOfflineOnceItsTopicIsDeleted) {
+  ASSERT_NO_FATAL_FAILURE(AddFollower());
+  ASSERT_TRUE(JoinsInSyncSet());
+  FailDiskAndLoseReplica();
+  ExpectOffline();
+  cluster_.DeleteTopic("t");
+  cluster_.Run(absl::Seconds(5));
+  EXPECT_TRUE(cluster_.at(1).info.disks.offline.empty());
+}
+
+TEST_F(VanishedReplicaTest, B23IsNoLongerReportedOfflineIfItsTopicIsDeletedTogetherWithAChangeOfSettings) {
+  ASSERT_NO_FATAL_FAILURE(AddFollower());
+  ASSERT_TRUE(JoinsInSyncSet());
+  FailDiskAndLoseReplica();
+  ExpectOffline();
+  cluster::Write settings =
+      cluster::Write::Put("/config/brokers/1", cluster::EncodeConfig({{"log.retention.ms", "1000000"}}));
+  settings.make_parents = true;
+  cluster_.ensemble.Commit({std::move(settings), cluster::Write::DeleteTree(cluster::TopicPath("t"))});
+  cluster_.Run(absl::Seconds(5));
+  EXPECT_TRUE(cluster_.at(1).info.disks.offline.empty());
 }
 
 // The simulated disk never loses a new directory, so a file stands in for the replica's.
