@@ -13,6 +13,23 @@
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
+namespace {
+
+// Until then, a failure can bring the replica back. While it is listed, no other directory gets a second one (B25).
+void UnlistWhenRemovalIsDurable(LogDirectory* directory, const TopicPartition& name, const HostedReplicas* hosted) {
+  auto sync = [volume = directory->volume()] {
+    SYNOD_RETURN_IF_ERROR(volume.verify());
+    return log::AsDirectorySyncResult(volume.files->SyncDirectory(volume.path));
+  };
+  directory->runner()->Run(std::move(sync), [directory, name, hosted](const absl::Status& status) {
+    if (!status.ok() && !log::IsShortage(status)) return directory->Fail(status);
+    if (status.ok() && directory->responsive() && hosted->Find(name) == nullptr &&
+        !directory->files()->IsDirectory(directory->PathOf(name)))
+      directory->contents()->replicas.erase(name);
+  });
+}
+
+}  // namespace
 
 ReplicaRemover::ReplicaRemover(const Parts& parts)
     : parts_(parts),
@@ -35,6 +52,8 @@ void ReplicaRemover::Remove(const Partition& partition) {
   const absl::Status status =
       EraseOrQuarantine(directory, partition.name(), partition.topic_id(), Quarantine::Summarize(*partition.log()));
   if (!status.ok()) return OnNotRemoved(directory, status);
+  if (parts_.directories->size() > 1 && !parts_.image->deleted(partition.topic_id()))
+    return UnlistWhenRemovalIsDurable(directory, partition.name(), parts_.hosted);
   directory->contents()->replicas.erase(partition.name());
 }
 

@@ -159,6 +159,31 @@ TEST(LogDirectories, B23ADirectoryThatReopensFullDoesNotStayReportedAsFull) {
   }
 }
 
+TEST(LogDirectories, B25ReplicaReturnsToAnotherDirectoryOnlyIfItsRemovalWasDurable) {
+  for (const bool durable : {false, true}) {
+    TwoDirectories cluster(2);
+    cluster.Create("t", {2, 1});
+    ASSERT_TRUE(cluster.Write());
+    ASSERT_EQ(cluster.Home(1), "/a");
+    if (!durable) cluster.at(1).syncs.Hold();
+    cluster.Assign({2});
+    cluster::PartitionState state = *cluster.State();
+    state.isr = {BrokerId(2)};
+    state.leader_epoch = state.leader_epoch + 1;
+    cluster.Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+    ASSERT_FALSE(cluster.disk(1).IsDirectory("/a/t-0"));
+    cluster.disk(1).SetOutage(sim::Outage::kDead);
+    cluster.at(1).replicas->directories().Find("/a")->Fail(absl::InternalError("injected I/O error"));
+    cluster.at(1).syncs.Release();
+    cluster.Assign({2, 1});
+    cluster.Run(absl::Seconds(3));
+    EXPECT_EQ(cluster.Home(1), durable ? "/b" : "");
+    cluster.disk(1).SetOutage(sim::Outage::kNone);
+    ASSERT_TRUE(cluster.RunUntil([&] { return cluster.State()->isr.size() == 2; }));
+    EXPECT_EQ(cluster.Log(1), cluster.acknowledged);
+  }
+}
+
 TEST(LogDirectories, B24NewReplicasAreSpreadByFreeSpace) {
   TwoDirectories cluster(1);
   cluster.disk(1, 0).SetCapacity(1 << 20);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/brokers/log_dirs.h"
 #include "broker/handlers/authorization/admin_requests.h"
@@ -35,6 +36,11 @@ class TwoDirectories : public ReplicaCluster {
   void Create(const std::string& topic, const std::vector<int32_t>& replicas, int32_t partitions = 1) {
     CreateTopic(topic, replicas, partitions);
     Run(absl::Milliseconds(100));
+  }
+  void Assign(const std::vector<int32_t>& replicas) {
+    cluster::TopicInfo topic = *cluster::DecodeTopic(ensemble.Get(cluster::TopicPath("t"))->data);
+    topic.partitions[0].replicas = std::vector<BrokerId>(replicas.begin(), replicas.end());
+    Put(cluster::TopicPath("t"), cluster::EncodeTopic(topic));
   }
   // Whether a record of a kilobyte is acknowledged within half a second.
   [[nodiscard]] bool Write(const std::string& topic = "t") {

@@ -17,9 +17,7 @@ class VanishedReplicaTest : public ::testing::Test {
     cluster_.Create("t", {2});
     ASSERT_TRUE(cluster_.Write());
     cluster_.at(1).syncs.Hold();
-    cluster::TopicInfo topic = *cluster::DecodeTopic(cluster_.ensemble.Get(cluster::TopicPath("t"))->data);
-    topic.partitions[0].replicas.emplace_back(1);
-    cluster_.Put(cluster::TopicPath("t"), cluster::EncodeTopic(topic));
+    cluster_.Assign({2, 1});
     ASSERT_EQ(cluster_.Home(1), "/a");
     ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(1)->high_watermark() == 1; }));
     ASSERT_EQ(cluster_.Replica(1)->own_offset(), 0);
