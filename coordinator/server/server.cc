@@ -124,7 +124,7 @@ struct Server::Impl {
   void BuildNode();
   void BuildInspector();
   absl::Status Listen();
-  frontdoor::ProcessInfo Process() const;
+  frontdoor::ProcessInfo Process(StorageId storage) const;
   frontdoor::AdminProcess AdminProcess() const;
   frontdoor::commands::ProcessFacts CommandProcess() const;
   uint64_t UptimeMs() const { return static_cast<uint64_t>(absl::ToInt64Milliseconds(clock.Monotonic() - started)); }
@@ -314,7 +314,8 @@ absl::Status Server::Impl::Listen() {
   deps.clock = &clock;
   deps.slow = &slow;
   deps.tls = listener_tls;
-  deps.grpc_process = [this] { return Process(); };
+  // A copy, because the loop rewrites the hard state that holds the identity.
+  deps.grpc_process = [this, storage = disk.directory->identity().storage] { return Process(storage); };
   deps.admin_process = [this] { return AdminProcess(); };
   deps.command_process = [this] { return CommandProcess(); };
   disk_use = ReadDiskUse(disk.directory->snapshot_directory(), disk.directory->log_directory());
@@ -326,11 +327,11 @@ absl::Status Server::Impl::Listen() {
   return absl::OkStatus();
 }
 
-frontdoor::ProcessInfo Server::Impl::Process() const {
+frontdoor::ProcessInfo Server::Impl::Process(StorageId storage) const {
   process::ProcessUse use = process::ReadProcessUse();
   frontdoor::ProcessInfo info;
   info.version = process::kVersion;
-  info.storage = disk.directory->identity().storage;
+  info.storage = storage;
   info.uptime = clock.Monotonic() - started;
   info.cpu_us = use.cpu_us;
   info.resident_bytes = use.resident_bytes;
