@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
 #include "broker/log/invariant.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/log/transaction_replay.h"
+#include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
@@ -36,6 +39,53 @@ std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
   return damage;
 }
 
+// What a truncation leaves of a segment.
+struct KeptPrefix {
+  uint64_t bytes = 0;
+  int64_t largest_timestamp = -1;
+  int64_t batches_end = 0;  // the offset after the last batch
+  int64_t end_offset = 0;   // of the log; higher if compaction has left a gap
+  bool corrupt = false;     // the next batch is corrupt, so nothing more can be kept
+};
+
+// Follows the batches of segment `i` from the index entry at which `scanner` starts. A batch is removed whole.
+absl::StatusOr<KeptPrefix> FindKeptPrefix(SegmentList* segments, size_t i, const SegmentIndex::Entry& entry,
+                                          BatchScanner scanner, int64_t offset) {
+  KeptPrefix kept{entry.position, entry.max_timestamp, (*segments)[i].base_offset + entry.offset};
+  // No checksum covers a base offset. One that is too high looks like a gap, until the next batch overlaps it.
+  KeptPrefix certain = kept;
+  bool more = scanner.Next();
+  const auto follows = [&](int64_t end) { return segments->Follows(scanner.header(), end, false); };
+  for (; more && scanner.header().last_offset() < offset && follows(kept.batches_end); more = scanner.Next()) {
+    const BatchHeader& batch = scanner.header();
+    const KeptPrefix longer{scanner.next_position(), std::max(kept.largest_timestamp, batch.max_timestamp),
+                            batch.next_offset()};
+    certain = batch.base_offset > kept.batches_end ? kept : longer;
+    kept = longer;
+  }
+  const BatchHeader removed = scanner.header();
+  if (!more) {
+    kept.corrupt = !scanner.status().ok();
+  } else if (!follows(kept.batches_end)) {
+    kept = certain;
+    kept.corrupt = true;
+  } else {
+    kept.corrupt = !segments->IsPlausible(i, removed) ||
+                   (removed.base_offset > kept.batches_end && scanner.Next() && !follows(removed.next_offset()));
+  }
+  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return segments->OnReadFailed(i, scanner.status());
+  kept.end_offset = kept.batches_end;
+  if (segments->state().gaps && !kept.corrupt) kept.end_offset = more ? std::min(offset, removed.base_offset) : offset;
+  return kept;
+}
+
+// The offset of the batch after the corrupt one at which `scanner` starts, or `offset` if that cannot be found.
+int64_t EndOfCorruption(const SegmentList& segments, size_t i, BatchScanner scanner, int64_t from, int64_t offset) {
+  if (!scanner.Next()) return offset;
+  const bool found = scanner.Next() && segments.IsPlausible(i, scanner.header()) && scanner.header().base_offset > from;
+  return found ? scanner.header().base_offset : offset;
+}
+
 }  // namespace
 
 absl::Status LogTruncator::TruncateTo(int64_t offset) {
@@ -46,7 +96,7 @@ absl::Status LogTruncator::TruncateTo(int64_t offset) {
   const bool repairs_damage = !damage.empty() && damage.back().to > offset;
   absl::StatusOr<std::optional<LogState>> prepared = Prepare(offset, repairs_damage);
   if (!prepared.ok()) {
-    segments_.ExchangeDamage(std::move(damage));
+    for (const Damage& found : segments_.ExchangeDamage(std::move(damage))) segments_.AddDamage(found);
     return prepared.status();
   }
   std::optional<LogState> next = *std::move(prepared);
@@ -90,35 +140,32 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   }
   const SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(last));
-  BatchScanner scanner(file.get(), entry.position, whole ? 0 : segment.bytes, BatchScanner::Depth::kHeaders);
-  uint64_t position = entry.position;
-  int64_t largest_timestamp = entry.max_timestamp;
-  int64_t end = segment.base_offset + entry.offset;  // of the last batch that stays
-  bool more = false;
-  while ((more = scanner.Next()) && scanner.header().last_offset() < offset &&
-         segments_.Follows(scanner.header(), end, false)) {
-    position = scanner.next_position();
-    largest_timestamp = std::max(largest_timestamp, scanner.header().max_timestamp);
-    end = scanner.header().next_offset();
+  const auto find = [&](BatchScanner::Depth depth) {
+    return FindKeptPrefix(&segments_, last, entry, {file.get(), entry.position, whole ? 0 : segment.bytes, depth},
+                          offset);
+  };
+  SYNOD_ASSIGN_OR_RETURN(KeptPrefix kept, find(BatchScanner::Depth::kHeaders));
+  // A wrong length or last offset shows only in the next header, so the checksums must tell which batch is corrupt.
+  if (kept.corrupt || kept.end_offset < offset) {
+    SYNOD_ASSIGN_OR_RETURN(kept, find(BatchScanner::Depth::kWhole));
   }
-  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status()))
-    return segments_.OnReadFailed(last, scanner.status());
-  // A batch is removed whole. If none holds the offset, compaction left a gap. Nothing after corruption can be kept.
-  if (!segments_.state().gaps || (more ? !segments_.IsPlausible(last, scanner.header()) : !scanner.status().ok())) {
-    next.end_offset = end;
-  } else {
-    next.end_offset = more ? std::min(offset, scanner.header().base_offset) : offset;
+  const int64_t from = std::max(kept.end_offset, next.start_offset);
+  if (kept.corrupt && from < offset && (next.damage.empty() || next.damage.front().from > from)) {
+    const BatchScanner rest(file.get(), kept.bytes, segment.bytes, BatchScanner::Depth::kHeaders);
+    return RefuseForDamage(segment, {from, EndOfCorruption(segments_, last, rest, from, offset)});
   }
+  next.end_offset = kept.end_offset;
   next.segments.resize(last + 1);
-  next.segments[last].bytes = position;
-  next.segments[last].largest_timestamp = largest_timestamp;
-  if (next.segments[last].largest_timestamp_offset >= end) next.segments[last].largest_timestamp_offset = -1;
-  next.index.CutAt(static_cast<uint32_t>(position));
+  Segment& shortened = next.segments[last];
+  shortened.bytes = kept.bytes;
+  shortened.largest_timestamp = kept.largest_timestamp;
+  if (shortened.largest_timestamp_offset >= kept.batches_end) shortened.largest_timestamp_offset = -1;
+  next.index.CutAt(static_cast<uint32_t>(kept.bytes));
   if (next.end_offset <= next.start_offset) {
     next.end_offset = next.start_offset;
     next.segments.clear();
     next.index.Clear();
-  } else if (position == 0) {
+  } else if (kept.bytes == 0) {
     next.segments.pop_back();  // the previous segment becomes the active one
     if (last > 0) {
       SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last - 1));
@@ -129,6 +176,16 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   SYNOD_RETURN_IF_ERROR(CutTransactions(directory_.file_system(), directory_.path(), &next));
   next.cleaned_offset = std::min(next.cleaned_offset, next.end_offset);
   return next;
+}
+
+absl::Status LogTruncator::RefuseForDamage(const Segment& segment, const Damage& damage) {
+  const std::string message = absl::StrCat(directory_.PathOf(segment.LogName()), ": offsets ", damage.from, " to ",
+                                           damage.to - 1, " are corrupt");
+  SLOG_ERROR("{}", message);
+  segments_.AddDamage(damage);
+  syncer_.OnChanged();
+  syncer_.RequireCheckpoint();
+  return AsReadError(absl::DataLossError(message));
 }
 
 absl::Status LogTruncator::RestoreProducers() {

@@ -37,6 +37,9 @@ class LogTruncator {
   absl::StatusOr<std::optional<LogState>> Prepare(int64_t offset, bool repairs_damage);
   absl::Status Apply(LogState next);
   absl::StatusOr<LogState> StateTruncatedTo(int64_t offset);
+  // Records that were to stay are corrupt, and the replica must leave the ISR before they are removed (B28). Stores the
+  // damage, and returns a read error, after which callers keep the log open.
+  absl::Status RefuseForDamage(const Segment& segment, const Damage& damage);
   // The producers of about the last `within` bytes of the log.
   absl::StatusOr<ProducerTable> ScanProducers(uint64_t within);
   absl::Status DeleteFirst(size_t count);

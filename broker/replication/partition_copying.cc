@@ -42,7 +42,9 @@ void Partition::FollowSourceStart(int64_t offset) {
 
 bool Partition::Rewind(int64_t offset) {
   Rest();
-  if (!directory_->is_open() || !SetAside(offset)) return false;
+  // A truncation cannot keep what follows a corrupt header.
+  const int64_t damaged = log_->damaged_from();
+  if (!directory_->is_open() || !SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
   LogInfo("truncating the log (synod link rewind)", absl::StrCat("from offset ", log_->end_offset(), " to ", offset));
   return offset < log_->start_offset() ? StartAnewAt(offset, "synod link rewind") == Taken::kMoved : TruncateTo(offset);
 }

@@ -103,7 +103,9 @@ class Partition {
         SYNOD_CHECK(log_->CloseCleanly().ok());
         return Open(true);
       case Step::kTruncate:
-        SYNOD_CHECK(log_->TruncateTo(number).ok());
+        if (log_->TruncateTo(number).ok()) return;
+        SYNOD_CHECK(rotten_ > 0 && log_->damaged_from() >= 0 && log_->damaged_from() < number);
+        SYNOD_CHECK(log_->TruncateTo(number).ok()) << "known damage must not refuse a truncation";
         return;
       case Step::kDelete:
         SYNOD_CHECK(log_->RaiseStart(number).ok());

@@ -164,6 +164,37 @@ TEST_F(TruncatedRecordsTest, B28TheRecordsAfterACorruptBatchAreSetAside) {
   EXPECT_EQ(Adopt(1), WrittenFrom(2));
 }
 
+TEST_F(TruncatedRecordsTest, B28ACorruptHeaderBeforeTheDivergenceIsRepairedLikeOtherDamage) {
+  Write(2);
+  brokers_.at(2).syncs.Hold();
+  brokers_.SetControllerAway(true);
+  brokers_.Send("not committed");
+  brokers_.Run(absl::Milliseconds(10));
+  ASSERT_TRUE(brokers_.Replica(1)->log()->CloseCleanly().ok());
+  brokers_.Crash(1);
+  brokers_.Crash(2);
+  ASSERT_TRUE(log::ReplayWriteAheadLog(&brokers_.disk(1), "/data").ok());  // or the start would repair the batch
+  brokers_.disk(1).FlipBit("/data/t-0/00000000000000000009.log", 7, 0);
+  brokers_.Start(2);
+  brokers_.SetControllerAway(false);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->leader == BrokerId(2); }));
+  brokers_.Start(1);
+  brokers_.Run(absl::Seconds(10));
+  ASSERT_TRUE(AllInSync());
+  EXPECT_EQ(brokers_.Log(1), written_);
+  EXPECT_EQ(Adopt(1), (Records{{10, written_[10]}, {11, "not committed"}}));
+}
+
+TEST_F(TruncatedRecordsTest, B28ARewindSetsAsideWhatACorruptHeaderMakesItRemove) {
+  brokers_.disk(1).FlipBit(kFirstSegment, 7, 0);
+  Partition* const replica = brokers_.Replica(1);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return replica->Rewind(2); }));
+  ASSERT_EQ(replica->log()->end_offset(), 0);
+  Records adopted = Adopt(1);
+  adopted.merge(Adopt(1));  // one copy is from before the damage was found
+  EXPECT_EQ(adopted, WrittenFrom(1));
+}
+
 TEST_F(TruncatedRecordsTest, B27ABriefReadErrorChangesNothing) {
   const cluster::PartitionState before = *brokers_.State();
   brokers_.disk(1).FailRead();
