@@ -179,6 +179,9 @@ class Cluster {
     StepUntil(kFaultPhase, nullptr);
     Calm();
     StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
+    // A power cut can take the replicas of followers that never synced. No acknowledged record may be lost by this.
+    while (failure_.empty() && !WhyNotQuiet().empty() && faults_.GiveUpCorruptLastCopy())
+      StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
     if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
     if (failure_.empty()) judge_.JudgeLogs();
     if (failure_.empty()) transactions_->Finish();

@@ -1,5 +1,6 @@
 #include "tests/sim/brokers/faults.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -248,6 +249,26 @@ void BrokerFaults::End() {
     if (broker->session() != nullptr) broker->session()->Heal();
     broker->Start();
   }
+}
+
+bool BrokerFaults::GiveUpCorruptLastCopy() {
+  if (fragile_ == nullptr || !fragile_->up()) return false;
+  const broker::BrokerId id(fragile_->id());
+  const auto own_or_lost = [id](const auto& member) {
+    return member.first == id || member.second.log_dir_id == broker::cluster::kLostLogDirId;
+  };
+  for (const auto& [partition, state] : judge_->states().states()) {
+    const auto* const replica = fragile_->node()->replicas()->Find(partition.topic, partition.partition);
+    if (state.leader != id || replica == nullptr || replica->log()->damaged_from() < 0) continue;
+    if (state.isr.size() < 2 || !std::ranges::all_of(state.registrations, own_or_lost)) continue;
+    ++Count("corrupt last copies given up");
+    say_("the operator removes the last copy of " + partition.ToString());
+    fragile_->Crash(CrashKind::kKeepAll);
+    fragile_->LoseDirectory(partition);
+    fragile_->Start();
+    return true;
+  }
+  return false;
 }
 
 }  // namespace synod::sim

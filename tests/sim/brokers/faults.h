@@ -31,6 +31,8 @@ class BrokerFaults {
   void LookAfter();
   // No further faults, and the present ones end.
   void End();
+  // What docs/disks.md tells the operator to do about a corrupt last copy. Returns whether there was one.
+  bool GiveUpCorruptLastCopy();
 
  private:
   void Next(int number);
