@@ -49,13 +49,15 @@ check chaos-brokers 'env SYNOD_CORES=8 scripts/chaos.sh --minutes 60 --seed SEED
 for target in tests/fuzz/corpus/*/; do check "fuzz-$(basename "$target")" "scripts/fuzz.sh 300 $(basename "$target")"; done
 check mutants scripts/mutants.sh
 
+for prefix in "$@"; do
+  [[ " ${names[*]}" == *" $prefix"* ]] || { echo "qualify.sh: no check begins with $prefix; scripts/qualify.sh --status lists them" >&2; exit 2; }
+done
 chosen=()
 for index in "${!names[@]}"; do
   for prefix in "${@:-}"; do
     if [[ ${names[index]} == "$prefix"* ]]; then chosen+=("$index"); break; fi
   done
 done
-((${#chosen[@]} > 0)) || { echo "qualify.sh: no check begins with $*; scripts/qualify.sh --status lists them" >&2; exit 2; }
 
 # run_check RESULT_FILE FIRST_SEED COMMAND
 # shellcheck disable=SC2317  # xargs calls it

@@ -41,6 +41,8 @@ def it_resumes_until_the_product_changes(root):
     equal(qualify("sim-brokers", "mutants"), (0, ["mutants"], ["passed"] * 5))
     commit("broker/b")
     equal(qualify("--status", "mutants"), (1, [], ["not run"]))
+    for mistake in "--status", "sim-broekrs":
+        equal(qualify("mutants", mistake), (2, [], []), "a word that names no check")
 
     (root / "sim-does").write_text("echo 3 passed, 0 failed, 1 skipped")
     code, calls, results = qualify("sim-links")
