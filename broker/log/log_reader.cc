@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/intact_batches.h"
 #include "broker/log/read_error.h"
 #include "broker/log/segment_records.h"
 #include "coordinator/base/log.h"
@@ -21,22 +22,37 @@ constexpr size_t kInPlaceBatchBytesMin = 4 << 10;
 
 }  // namespace
 
-absl::StatusOr<uint64_t> LogReader::FindPosition(size_t i, int64_t offset, MissingBytes* missing) {
+absl::StatusOr<LogReader::Place> LogReader::FindPlace(size_t i, int64_t offset, MissingBytes* missing) {
   const Segment& segment = segments_[i];
-  if (offset <= segment.base_offset) return uint64_t{0};
-  const PositionCache::Place place = segments_.NearestPosition(i, offset);
-  if (place.offset == offset) return place.position;
+  const PositionCache::Place cached = segments_.NearestPosition(i, offset);
+  Place place{i, cached.position, cached.offset};
+  if (offset <= place.offset) return place;
   SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i, missing));
   const SegmentIndex::Entry entry = index.ForOffset(offset - segment.base_offset);
+  if (entry.position > place.position) place = {i, entry.position, segment.base_offset + entry.offset};
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
   LoopRead reads(std::move(file), missing);
-  BatchScanner scanner(&reads, std::max<uint64_t>(place.position, entry.position), segment.bytes,
-                       BatchScanner::Depth::kHeaders);
-  while (scanner.Next()) {
-    if (scanner.header().last_offset() >= offset) return scanner.position();
-  }
+  BatchScanner scanner(&reads, place.position, segment.bytes, BatchScanner::Depth::kHeaders);
+  while (scanner.Next() && scanner.header().last_offset() < offset && segments_.Follows(scanner.header(), place.offset))
+    place = {i, scanner.next_position(), scanner.header().next_offset()};
   if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
-  return scanner.next_position();  // the end, or corruption that the read will find
+  return place;
+}
+
+absl::StatusOr<LogReader::Place> LogReader::FindPlacePastDamage(size_t i, int64_t offset) {
+  const Segment& segment = segments_[i];
+  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i));
+  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
+  for (SegmentIndex::Entry entry = index.ForOffset(offset - segment.base_offset);;) {
+    const BatchScanner scanner(file.get(), entry.position, segment.bytes, BatchScanner::Depth::kWhole);
+    SYNOD_ASSIGN_OR_RETURN(const IntactPrefix prefix, FindIntactPrefix(&segments_, i, entry, scanner, offset));
+    if (!prefix.corrupt) return Place{i, prefix.bytes, prefix.batches_end};
+    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, i, prefix));
+    const absl::Status damaged = RecordDamage(i, {prefix.batches_end, resumed.offset});
+    if (offset < resumed.offset) return damaged;
+    segments_.NoteReadPosition({segment.base_offset, resumed.offset, resumed.position});
+    entry = {static_cast<uint32_t>(resumed.offset - segment.base_offset), static_cast<uint32_t>(resumed.position)};
+  }
 }
 
 LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const {
@@ -46,7 +62,7 @@ LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, i
   while (bytes.size() - run.bytes >= kBatchHeaderBytes) {
     const std::string_view rest = bytes.substr(run.bytes);
     const BatchHeader batch = BatchHeader::Decode(rest);
-    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset, run.bytes == 0) ||
+    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset) ||
         batch.size_bytes() > left - run.bytes) {
       run.damaged = true;
       break;
@@ -85,29 +101,24 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
         continue;
       }
     }
-    run.damaged = run.damaged || bytes.size() < want;  // the file is too short
     run.ends_segment = run.bytes == left;
+    const bool short_file = bytes.size() < want;
+    // A wrong length may have led here.
+    const bool wrong_end = run.ends_segment
+                               ? !segments_.state().gaps && run.next_offset < segments_.EndOf(place.segment)
+                               : left - run.bytes < kBatchHeaderBytes;
+    run.damaged = run.damaged || short_file || wrong_end;
     out->resize(before + run.bytes);
     return run;
   }
 }
 
-absl::Status LogReader::RecordDamage(const Place& place) {
-  const size_t i = place.segment;
-  // If the header is consistent with the next one, only this batch is lost; otherwise the rest of the segment.
-  Damage damage{place.offset, segments_.EndOf(i)};
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
-  BatchScanner scanner(file.get(), place.position, segments_[i].bytes, BatchScanner::Depth::kHeaders);
-  if (scanner.Next() && segments_.IsPlausible(i, scanner.header()) &&
-      segments_.Follows(scanner.header(), place.offset, true)) {
-    const BatchHeader batch = scanner.header();
-    damage.from = std::max(batch.base_offset, segments_.state().start_offset);
-    if (scanner.Next() && scanner.header().base_offset >= batch.next_offset() &&
-        segments_.IsPlausible(i, scanner.header())) {
-      damage.to = scanner.header().base_offset;
-    }
+absl::Status LogReader::RecordDamage(size_t i, const Damage& found) {
+  Damage damage{std::max(found.from, segments_.state().start_offset), found.to};
+  for (const Damage& known : segments_.state().damage) {
+    if (known.from <= damage.from) damage.from = std::max(damage.from, known.to);
   }
-  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return segments_.OnReadFailed(i, scanner.status());
+  if (damage.from >= damage.to) return DamageStatus(found);
   SLOG_ERROR("{}: offsets {} to {} are corrupt", directory_.PathOf(segments_[i].LogName()), damage.from, damage.to - 1);
   segments_.AddDamage(damage);
   syncer_.OnChanged();
@@ -147,19 +158,22 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
   size_t got = 0;
   for (size_t i = segments_.Locate(offset); i < segments_.size(); ++i) {
     if (segments_[i].base_offset >= limit_offset || (got >= max_bytes && (got > 0 || !at_least_one))) break;
-    const absl::StatusOr<uint64_t> position = FindPosition(i, offset, &missing_);
-    if (!position.ok()) return segments_.OnReadFailed(i, position.status());
-    const Place place{i, *position, offset};
+    absl::StatusOr<Place> place = FindPlace(i, offset, &missing_);
+    if (!place.ok()) return segments_.OnReadFailed(i, place.status());
     const size_t room = max_bytes - std::min(max_bytes, got);
-    const absl::StatusOr<Run> read = ReadSegment(place, limit_offset, room, at_least_one && got == 0, out);
+    absl::StatusOr<Run> read = ReadSegment(*place, limit_offset, room, at_least_one && got == 0, out);
+    // Corruption after valid batches is reported by the next read, which starts there.
+    if (read.ok() && read->damaged && got + read->bytes == 0) {
+      SYNOD_ASSIGN_OR_RETURN(place, FindPlacePastDamage(i, offset));
+      read = ReadSegment(*place, limit_offset, room, at_least_one, out);
+    }
     if (!read.ok()) return segments_.OnReadFailed(i, read.status());
     const Run& run = *read;
-    // Corruption after valid batches is reported by the next read, which starts there.
-    if (run.damaged && got + run.bytes == 0) return RecordDamage(place);
+    if (run.damaged && got + run.bytes == 0) return RecordDamage(i, {offset, segments_.EndOf(i)});
     got += run.bytes;
     if (run.bytes > 0) {
       offset = last_read_end_ = run.next_offset;  // the client will probably continue here
-      segments_.NoteReadPosition({segments_[i].base_offset, offset, *position + run.bytes});
+      segments_.NoteReadPosition({segments_[i].base_offset, offset, place->position + run.bytes});
     }
     if (!run.ends_segment) break;
   }
@@ -177,7 +191,7 @@ std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, sto
     const absl::StatusOr<size_t> got = file->ReadFromMemory(place.position + run.bytes, header.size(), header.data());
     if (!got.ok() || *got != header.size()) return std::nullopt;
     const BatchHeader batch = BatchHeader::Decode({header.data(), header.size()});
-    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset, batches == 0) ||
+    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset) ||
         batch.size_bytes() > left - run.bytes || !segments_.IsTrusted(place.segment, batch)) {
       return std::nullopt;
     }
@@ -204,17 +218,16 @@ std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_
   if (!*can_send_pages_) return nullptr;
 
   MissingBytes not_loaded;  // Read will miss the same bytes
-  const absl::StatusOr<uint64_t> position = FindPosition(i, offset, &not_loaded);
-  if (!position.ok()) return nullptr;
-  const std::optional<Run> run =
-      ValidateHeaders({i, *position, offset}, file->get(), limit_offset, max_bytes, at_least_one);
+  const absl::StatusOr<Place> place = FindPlace(i, offset, &not_loaded);
+  if (!place.ok()) return nullptr;
+  const std::optional<Run> run = ValidateHeaders(*place, file->get(), limit_offset, max_bytes, at_least_one);
   if (!run.has_value() || run->bytes < kInPlaceBytesMin) return nullptr;
-  std::unique_ptr<storage::MappedBytes> mapped = storage::MappedBytes::Map(**file, *position, run->bytes);
+  std::unique_ptr<storage::MappedBytes> mapped = storage::MappedBytes::Map(**file, place->position, run->bytes);
   if (mapped == nullptr || !mapped->InMemory(0, run->bytes)) return nullptr;
-  segments_.NoteReadPosition({segments_[i].base_offset, run->next_offset, *position + run->bytes});
+  segments_.NoteReadPosition({segments_[i].base_offset, run->next_offset, place->position + run->bytes});
   last_read_end_ = run->next_offset;
-  return std::make_shared<SegmentRecords>(*std::move(file), *position, std::move(mapped), segments_.WatchContents(),
-                                          std::move(slot));
+  return std::make_shared<SegmentRecords>(*std::move(file), place->position, std::move(mapped),
+                                          segments_.WatchContents(), std::move(slot));
 }
 
 int64_t LogReader::SkipUnreadable(int64_t offset) const {

@@ -35,7 +35,7 @@ class LogReader {
   int64_t last_read_end() const { return last_read_end_; }
 
  private:
-  // Where a read starts: the batch at `position` of the segment holds `offset`, or is the first one after it.
+  // Where a read starts: the batch at `position` of the segment begins at `offset`, or after a gap that begins there.
   struct Place {
     size_t segment = 0;
     uint64_t position = 0;
@@ -49,8 +49,11 @@ class LogReader {
     bool damaged = false;  // the data after them is corrupt
   };
 
-  // The position of the batch that holds `offset`, or of the next one; the end of the segment if there is none.
-  absl::StatusOr<uint64_t> FindPosition(size_t i, int64_t offset, MissingBytes* missing);
+  // The batch that holds `offset`, or the next one; the end of the segment if there is none. It reads only headers, and
+  // stops at a corrupt one.
+  absl::StatusOr<Place> FindPlace(size_t i, int64_t offset, MissingBytes* missing);
+  // The same with checksums. It records and skips the corruption on the way; DataLoss if that includes `offset`.
+  absl::StatusOr<Place> FindPlacePastDamage(size_t i, int64_t offset);
   uint64_t EstimatePosition(size_t i, int64_t offset) const;
   // The valid batches at the start of `bytes`, which were read at `place`, that end before `limit_offset`.
   Run Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const;
@@ -62,8 +65,8 @@ class LogReader {
                             std::string* out);
   absl::StatusOr<Run> ReadSegment(const Place& place, int64_t limit_offset, size_t max_bytes, bool at_least_one,
                                   std::string* out);
-  // Records the corruption at `place` and returns DataLoss.
-  absl::Status RecordDamage(const Place& place);
+  // Stores what is not known yet of this corruption in segment `i`, and returns DataLoss.
+  absl::Status RecordDamage(size_t i, const Damage& found);
   absl::Status DamageStatus(const Damage& damage) const;
 
   const PartitionDirectory& directory_;

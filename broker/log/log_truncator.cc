@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/intact_batches.h"
 #include "broker/log/invariant.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
@@ -37,53 +38,6 @@ std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
   while (!damage.empty() && damage.back().from >= offset) damage.pop_back();
   if (!damage.empty()) damage.back().to = std::min(damage.back().to, offset);
   return damage;
-}
-
-// What a truncation leaves of a segment.
-struct KeptPrefix {
-  uint64_t bytes = 0;
-  int64_t largest_timestamp = -1;
-  int64_t batches_end = 0;  // the offset after the last batch
-  int64_t end_offset = 0;   // of the log; higher if compaction has left a gap
-  bool corrupt = false;     // the next batch is corrupt, so nothing more can be kept
-};
-
-// Follows the batches of segment `i` from the index entry at which `scanner` starts. A batch is removed whole.
-absl::StatusOr<KeptPrefix> FindKeptPrefix(SegmentList* segments, size_t i, const SegmentIndex::Entry& entry,
-                                          BatchScanner scanner, int64_t offset) {
-  KeptPrefix kept{entry.position, entry.max_timestamp, (*segments)[i].base_offset + entry.offset};
-  // No checksum covers a base offset. One that is too high looks like a gap, until the next batch overlaps it.
-  KeptPrefix certain = kept;
-  bool more = scanner.Next();
-  const auto follows = [&](int64_t end) { return segments->Follows(scanner.header(), end, false); };
-  for (; more && scanner.header().last_offset() < offset && follows(kept.batches_end); more = scanner.Next()) {
-    const BatchHeader& batch = scanner.header();
-    const KeptPrefix longer{scanner.next_position(), std::max(kept.largest_timestamp, batch.max_timestamp),
-                            batch.next_offset()};
-    certain = batch.base_offset > kept.batches_end ? kept : longer;
-    kept = longer;
-  }
-  const BatchHeader removed = scanner.header();
-  if (!more) {
-    kept.corrupt = !scanner.status().ok();
-  } else if (!follows(kept.batches_end)) {
-    kept = certain;
-    kept.corrupt = true;
-  } else {
-    kept.corrupt = !segments->IsPlausible(i, removed) ||
-                   (removed.base_offset > kept.batches_end && scanner.Next() && !follows(removed.next_offset()));
-  }
-  if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return segments->OnReadFailed(i, scanner.status());
-  kept.end_offset = kept.batches_end;
-  if (segments->state().gaps && !kept.corrupt) kept.end_offset = more ? std::min(offset, removed.base_offset) : offset;
-  return kept;
-}
-
-// The offset of the batch after the corrupt one at which `scanner` starts, or `offset` if that cannot be found.
-int64_t EndOfCorruption(const SegmentList& segments, size_t i, BatchScanner scanner, int64_t from, int64_t offset) {
-  if (!scanner.Next()) return offset;
-  const bool found = scanner.Next() && segments.IsPlausible(i, scanner.header()) && scanner.header().base_offset > from;
-  return found ? scanner.header().base_offset : offset;
 }
 
 }  // namespace
@@ -141,18 +95,18 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   const SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(last));
   const auto find = [&](BatchScanner::Depth depth) {
-    return FindKeptPrefix(&segments_, last, entry, {file.get(), entry.position, whole ? 0 : segment.bytes, depth},
-                          offset);
+    return FindIntactPrefix(&segments_, last, entry, {file.get(), entry.position, whole ? 0 : segment.bytes, depth},
+                            offset);
   };
-  SYNOD_ASSIGN_OR_RETURN(KeptPrefix kept, find(BatchScanner::Depth::kHeaders));
+  SYNOD_ASSIGN_OR_RETURN(IntactPrefix kept, find(BatchScanner::Depth::kHeaders));
   // A wrong length or last offset shows only in the next header, so the checksums must tell which batch is corrupt.
   if (kept.corrupt || kept.end_offset < offset) {
     SYNOD_ASSIGN_OR_RETURN(kept, find(BatchScanner::Depth::kWhole));
   }
   const int64_t from = std::max(kept.end_offset, next.start_offset);
   if (kept.corrupt && from < offset && (next.damage.empty() || next.damage.front().from > from)) {
-    const BatchScanner rest(file.get(), kept.bytes, segment.bytes, BatchScanner::Depth::kHeaders);
-    return RefuseForDamage(segment, {from, EndOfCorruption(segments_, last, rest, from, offset)});
+    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, last, kept));
+    return RefuseForDamage(segment, {from, resumed.offset > from ? resumed.offset : offset});
   }
   next.end_offset = kept.end_offset;
   next.segments.resize(last + 1);

@@ -186,10 +186,8 @@ bool SegmentList::IsPlausible(size_t i, const BatchHeader& batch) const {
          batch.next_offset() <= EndOf(i) && LeaderEpoch(batch.leader_epoch) == state_.epochs.At(batch.last_offset());
 }
 
-bool SegmentList::Follows(const BatchHeader& batch, int64_t offset, bool first) const {
-  if (batch.last_offset() < offset) return false;
-  if (batch.base_offset > offset) return state_.gaps;
-  return first || batch.base_offset == offset;
+bool SegmentList::Follows(const BatchHeader& batch, int64_t offset) const {
+  return batch.base_offset == offset || (batch.base_offset > offset && state_.gaps);
 }
 
 // ---- read errors ----

@@ -71,8 +71,8 @@ class SegmentList {
   // ---- checking batches that were read ----
   // The checksum covers neither the base offset nor the leader epoch, so they are compared with the state.
   bool IsPlausible(size_t i, const BatchHeader& batch) const;
-  // Whether `batch` can be the one that continues at `offset`. The `first` batch of a read may start earlier.
-  bool Follows(const BatchHeader& batch, int64_t offset, bool first) const;
+  // Whether `batch` can be the one that continues at `offset`.
+  bool Follows(const BatchHeader& batch, int64_t offset) const;
   // This process wrote the batch to the active segment, so it is in the page cache and needs no second checksum.
   bool IsTrusted(size_t i, const BatchHeader& batch) const {
     return i + 1 == size() && batch.base_offset >= trusted_from_;

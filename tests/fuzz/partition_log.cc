@@ -182,7 +182,7 @@ class Partition {
     Open(false);
   }
 
-  // From the first record to the last, unless the disk is to blame.
+  // From the first record to the last, except for damage that the disk is to blame for.
   void CheckReadable() {
     int64_t offset = log_->start_offset();
     SYNOD_CHECK_LE(offset, log_->end_offset());
@@ -190,6 +190,11 @@ class Partition {
       std::string bytes;
       const auto got = log_->Read(offset, INT64_MAX, 1 << 20, /*at_least_one=*/true, &bytes);
       SYNOD_CHECK(got.ok() || rotten_ > 0) << got.status().ToString();
+      if (absl::IsDataLoss(got.status())) {
+        SYNOD_CHECK(log_->damaged_from() >= 0 && log_->damaged_from() <= offset);
+        offset = log_->SkipUnreadable(offset);
+        continue;
+      }
       if (!got.ok() || *got == 0) return;
       for (std::string_view rest = bytes; !rest.empty();) {
         const BatchHeader batch = BatchHeader::Decode(rest);
