@@ -1,7 +1,6 @@
 #include "broker/log/intact_batches.h"
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -121,10 +120,9 @@ absl::StatusOr<IntactPrefix> FindIntactPrefix(SegmentList* segments, size_t i, c
   return kept;
 }
 
-absl::StatusOr<BatchBoundary> SkipCorruption(SegmentList* segments, size_t i, const IntactPrefix& prefix) {
-  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments->IndexOf(i));
-  SYNOD_ASSIGN_OR_RETURN(const std::shared_ptr<storage::File> file, segments->Open(i));
-  const absl::StatusOr<BatchBoundary> found = ResumeSearch(*segments, i, file.get(), prefix).Run(index);
+absl::StatusOr<BatchBoundary> SkipCorruption(SegmentList* segments, size_t i, storage::File* file,
+                                             const SegmentIndex& index, const IntactPrefix& prefix) {
+  const absl::StatusOr<BatchBoundary> found = ResumeSearch(*segments, i, file, prefix).Run(index);
   return found.ok() ? found : segments->OnReadFailed(i, found.status());
 }
 

@@ -25,6 +25,10 @@ struct IntactPrefix {
 struct BatchBoundary {
   uint64_t position = 0;
   int64_t offset = 0;
+
+  SegmentIndex::Entry EntryIn(const Segment& segment, int64_t max_timestamp) const {
+    return {static_cast<uint32_t>(offset - segment.base_offset), static_cast<uint32_t>(position), max_timestamp};
+  }
 };
 
 // Follows the batches of segment `i` up to `offset`, from `entry`, at which `scanner` starts.
@@ -32,7 +36,8 @@ absl::StatusOr<IntactPrefix> FindIntactPrefix(SegmentList* segments, size_t i, c
                                               BatchScanner scanner, int64_t offset);
 
 // The first batch of segment `i` after the corruption that ends `prefix`, or else the end of the segment. It waits for
-// the disk.
-absl::StatusOr<BatchBoundary> SkipCorruption(SegmentList* segments, size_t i, const IntactPrefix& prefix);
+// the disk. `file` and `index` are the segment's.
+absl::StatusOr<BatchBoundary> SkipCorruption(SegmentList* segments, size_t i, storage::File* file,
+                                             const SegmentIndex& index, const IntactPrefix& prefix);
 
 }  // namespace synod::broker::log

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
-#include "broker/log/intact_batches.h"
 #include "broker/log/read_error.h"
 #include "broker/log/segment_records.h"
 #include "coordinator/base/log.h"
@@ -41,17 +40,19 @@ absl::StatusOr<LogReader::Place> LogReader::FindPlace(size_t i, int64_t offset, 
 
 absl::StatusOr<LogReader::Place> LogReader::FindPlacePastDamage(size_t i, int64_t offset) {
   const Segment& segment = segments_[i];
-  SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i));
-  SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
-  for (SegmentIndex::Entry entry = index.ForOffset(offset - segment.base_offset);;) {
-    const BatchScanner scanner(file.get(), entry.position, segment.bytes, BatchScanner::Depth::kWhole);
+  const absl::StatusOr<SegmentIndex> index = segments_.IndexOf(i);
+  if (!index.ok()) return segments_.OnReadFailed(i, index.status());
+  const absl::StatusOr<std::shared_ptr<storage::File>> file = segments_.Open(i);
+  if (!file.ok()) return segments_.OnReadFailed(i, file.status());
+  for (SegmentIndex::Entry entry = index->ForOffset(offset - segment.base_offset);;) {
+    const BatchScanner scanner(file->get(), entry.position, segment.bytes, BatchScanner::Depth::kWhole);
     SYNOD_ASSIGN_OR_RETURN(const IntactPrefix prefix, FindIntactPrefix(&segments_, i, entry, scanner, offset));
     if (!prefix.corrupt) return Place{i, prefix.bytes, prefix.batches_end};
-    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, i, prefix));
+    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, i, file->get(), *index, prefix));
     const absl::Status damaged = RecordDamage(i, {prefix.batches_end, resumed.offset});
     if (offset < resumed.offset) return damaged;
     segments_.NoteReadPosition({segment.base_offset, resumed.offset, resumed.position});
-    entry = {static_cast<uint32_t>(resumed.offset - segment.base_offset), static_cast<uint32_t>(resumed.position)};
+    entry = resumed.EntryIn(segment, prefix.largest_timestamp);
   }
 }
 
@@ -72,10 +73,23 @@ LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, i
       run.damaged = true;
       break;
     }
+    run.last_gap.reset();
+    if (batch.base_offset > run.next_offset) run.last_gap = {run.bytes, run.next_offset};
     run.bytes += batch.size_bytes();
     run.next_offset = batch.next_offset();
   }
   return run;
+}
+
+absl::Status LogReader::DropFalseGap(const Place& place, const std::shared_ptr<storage::File>& file, Run* run) {
+  std::array<char, kBatchHeaderBytes> header{};
+  const uint64_t position = place.position + run->bytes;
+  if (!run->last_gap.has_value() || position + header.size() > segments_[place.segment].bytes) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(missing_.Read(file, position, header.size(), header.data()).status());
+  const BatchHeader next = BatchHeader::Decode({header.data(), header.size()});
+  if (segments_.IsPlausible(place.segment, next) && next.base_offset < run->next_offset)
+    *run = {.bytes = run->last_gap->position, .next_offset = run->last_gap->offset, .damaged = true};
+  return absl::OkStatus();
 }
 
 absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_t limit_offset, size_t max_bytes,
@@ -100,6 +114,10 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
         want = first.size_bytes();
         continue;
       }
+    }
+    if (const absl::Status status = DropFalseGap(place, file, &run); !status.ok()) {
+      out->resize(before);
+      return AsReadError(status);
     }
     run.ends_segment = run.bytes == left;
     const bool short_file = bytes.size() < want;
@@ -191,7 +209,7 @@ std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, sto
     const absl::StatusOr<size_t> got = file->ReadFromMemory(place.position + run.bytes, header.size(), header.data());
     if (!got.ok() || *got != header.size()) return std::nullopt;
     const BatchHeader batch = BatchHeader::Decode({header.data(), header.size()});
-    if (!segments_.IsPlausible(place.segment, batch) || !segments_.Follows(batch, run.next_offset) ||
+    if (!segments_.IsPlausible(place.segment, batch) || batch.base_offset != run.next_offset ||
         batch.size_bytes() > left - run.bytes || !segments_.IsTrusted(place.segment, batch)) {
       return std::nullopt;
     }

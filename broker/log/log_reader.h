@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/log/intact_batches.h"
 #include "broker/log/log_syncer.h"
 #include "broker/log/loop_reads.h"
 #include "broker/log/partition_directory.h"
@@ -47,6 +48,8 @@ class LogReader {
     int64_t next_offset = 0;
     bool ends_segment = false;
     bool damaged = false;  // the data after them is corrupt
+    // Where the gap before the last batch begins, with a position within the run.
+    std::optional<BatchBoundary> last_gap;
   };
 
   // The batch that holds `offset`, or the next one; the end of the segment if there is none. It reads only headers, and
@@ -57,7 +60,9 @@ class LogReader {
   uint64_t EstimatePosition(size_t i, int64_t offset) const;
   // The valid batches at the start of `bytes`, which were read at `place`, that end before `limit_offset`.
   Run Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const;
-  // The same for batches that need no checksum, of which it reads only the headers. nullopt: they are to be read whole.
+  // A base offset that is too high looks like a gap. Removes the last batch of `run` if the next one overlaps it.
+  absl::Status DropFalseGap(const Place& place, const std::shared_ptr<storage::File>& file, Run* run);
+  // As Validate, for batches without gaps that need no checksum. It reads only headers. nullopt: read them whole.
   std::optional<Run> ValidateHeaders(const Place& place, storage::File* file, int64_t limit_offset, size_t max_bytes,
                                      bool at_least_one) const;
   // After an error `out` holds what was read before it.

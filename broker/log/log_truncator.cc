@@ -92,7 +92,7 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   if (!whole) {
     SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last));
   }
-  const SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
+  SegmentIndex::Entry entry = next.index.ForOffset(offset - segment.base_offset);
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(last));
   const auto find = [&](BatchScanner::Depth depth) {
     return FindIntactPrefix(&segments_, last, entry, {file.get(), entry.position, whole ? 0 : segment.bytes, depth},
@@ -103,10 +103,13 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   if (kept.corrupt || kept.end_offset < offset) {
     SYNOD_ASSIGN_OR_RETURN(kept, find(BatchScanner::Depth::kWhole));
   }
-  const int64_t from = std::max(kept.end_offset, next.start_offset);
-  if (kept.corrupt && from < offset && (next.damage.empty() || next.damage.front().from > from)) {
-    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, last, kept));
-    return RefuseForDamage(segment, {from, resumed.offset > from ? resumed.offset : offset});
+  while (kept.corrupt) {
+    const int64_t from = std::max(kept.end_offset, next.start_offset);
+    if (from >= offset || (!next.damage.empty() && next.damage.front().from <= from)) break;
+    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, last, file.get(), next.index, kept));
+    if (resumed.offset > from) return RefuseForDamage(segment, {from, resumed.offset});
+    entry = resumed.EntryIn(segment, kept.largest_timestamp);  // only deleted records are corrupt
+    SYNOD_ASSIGN_OR_RETURN(kept, find(BatchScanner::Depth::kWhole));
   }
   next.end_offset = kept.end_offset;
   next.segments.resize(last + 1);

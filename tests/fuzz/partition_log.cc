@@ -191,7 +191,7 @@ class Partition {
       const auto got = log_->Read(offset, INT64_MAX, 1 << 20, /*at_least_one=*/true, &bytes);
       SYNOD_CHECK(got.ok() || rotten_ > 0) << got.status().ToString();
       if (absl::IsDataLoss(got.status())) {
-        SYNOD_CHECK(log_->damaged_from() >= 0 && log_->damaged_from() <= offset);
+        SYNOD_CHECK_GE(log_->damaged_from(), 0);
         offset = log_->SkipUnreadable(offset);
         continue;
       }

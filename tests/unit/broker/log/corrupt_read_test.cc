@@ -79,6 +79,20 @@ TEST(CorruptRead, B27AFlippedHeaderBitCostsOnlyItsBatch) { FlipEachHeaderBit(0, 
 // Between two gaps, nothing can show that a base offset is wrong.
 TEST(CorruptRead, B27SoDoesOneAfterTheBaseOffsetInACompactedLog) { FlipEachHeaderBit(sizeof(int64_t), /*gap=*/5); }
 
+TEST(CorruptRead, B27ABaseOffsetThatOverlapsLaterBatchesIsNotTakenForAGap) {
+  for (const int64_t index_interval : {1, 1 << 20}) {
+    for (const size_t max_bytes : {1, 1 << 20}) {
+      CorruptSegment segment(index_interval);
+      for (int i = 0; i < 12; ++i) segment.Append("v", i == 11 ? 5 : 0);
+      segment.Corrupt(segment.PositionOf(1) + 7, 1, 4);  // 3 becomes 19
+      std::string out;
+      ASSERT_TRUE(segment.log().Read(0, INT64_MAX, max_bytes, true, &out).ok());
+      EXPECT_EQ(out.size(), segment.PositionOf(1));
+      EXPECT_EQ(segment.Refused(/*backwards=*/false), (Numbers{1, 2})) << "either base offset may be the wrong one";
+    }
+  }
+}
+
 TEST(CorruptRead, B27AWrongSectorCostsOnlyTheBatchesInIt) {
   for (const int64_t index_interval : {1, 700, 1 << 20}) {
     for (const bool backwards : {false, true}) {
@@ -124,6 +138,8 @@ TEST(CorruptRead, B27CorruptionBelowTheStartOffsetIsNoDamage) {
   segment.Corrupt(segment.PositionOf(1) + 8, 1, 6);
   std::string out;
   EXPECT_EQ(segment.log().Read(6, INT64_MAX, 1 << 20, true, &out).value_or(0), 2 * MakeBatch(3).size());
+  ASSERT_TRUE(segment.log().TruncateTo(9).ok());
+  EXPECT_EQ(segment.log().Read(6, INT64_MAX, 1 << 20, true, &out).value_or(0), MakeBatch(3).size());
   EXPECT_EQ(segment.log().damaged_from(), -1);
 }
 
