@@ -25,11 +25,21 @@
 namespace synod::net {
 namespace {
 
+// Generated once, because that takes seconds under a sanitizer.
+const std::string& Payload() {
+  static const std::string kBytes = [] {
+    Random random(1);
+    std::string bytes(24 << 20, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random.Next());
+    return bytes;
+  }();
+  return kBytes;
+}
+
 // The parameter says whether the streams use TLS. The server's is offloaded.
 class IoThreadsTest : public ::testing::TestWithParam<bool> {
  protected:
   IoThreadsTest() {
-    for (char& byte : data_) byte = static_cast<char>(random_.Next());
     const auto acceptor = *Acceptor::Listen(&loop_, {"test", "127.0.0.1"}, [this](AcceptedSocket socket) {
       server_ = MakeTcpStream(&loop_.context(), std::move(socket));
     });
@@ -111,7 +121,7 @@ class IoThreadsTest : public ::testing::TestWithParam<bool> {
   std::shared_ptr<tls::Context> context_;  // the server's
   std::unique_ptr<ByteStream> client_, server_;
   Random random_{1};
-  std::string data_ = std::string(24 << 20, '\0');
+  const std::string& data_ = Payload();
   std::error_code end_;
   const int file_ = memfd_create("file", 0);
   const std::shared_ptr<char> held_ = std::make_shared<char>();  // by every range of the file
