@@ -145,8 +145,8 @@ synod.disconnect.grace.ms=100
 void RunConfiguration(const Target&, std::string_view input) { RunOneOf(kConfigurations, input); }
 
 std::vector<Seed> ConfigurationSeeds() {
-  std::vector<Seed> seeds =
-      InOrder({{"zoo_cfg", kZooCfg}, {"dynamic_file", kDynamic}, {"server_properties", kServerProperties}});
+  std::vector<Seed> seeds = InOrder(
+      kConfigurations, {{"zoo_cfg", kZooCfg}, {"dynamic_file", kDynamic}, {"server_properties", kServerProperties}});
   seeds.push_back({"line_break_in_host", "\1server.1=a\\u000ab:1:2\nserver.2=c:1:2\n"});
   return seeds;
 }

@@ -133,19 +133,21 @@ std::string SlotBytes() {
 void RunCoordinatorFile(const Target&, std::string_view input) { RunOneOf(kChecks, input); }
 
 std::vector<Seed> CoordinatorFileSeeds() {
-  return InOrder({
-      {"configuration", Members().Encode()},
-      {"snapshot_meta", Meta().Encode()},
-      {"hard_state", Stored().Encode()},
-      {"log_identity", storage::LogIdentity{kStorage, 9}.Encode()},
-      {"meta_record", storage::EncodeMetaRecord(kStorage, Meta())},
-      {"current", WithoutSeal(storage::EncodeCurrent({{kStorage, EnsembleId(7)}, 3, LogIndex(10)}))},
-      {"servers", server::EncodeServers({{ServerId(1), {}, ""}, {ServerId(2), consensus::MemberRole::kLearner, ""}})},
-      {"outcome", OutcomeBytes()},
-      {"counters", statemachine::EncodeCounters({Zxid(9), SessionId(2), 1, 1000, 3, 1})},
-      {"slots", SlotBytes()},
-      {"segment_header", storage::EncodeSegmentHeader(kStorage, 7, storage::kSegmentHeaderBytes)},
-  });
+  return InOrder(
+      kChecks, {
+                   {"configuration", Members().Encode()},
+                   {"snapshot_meta", Meta().Encode()},
+                   {"hard_state", Stored().Encode()},
+                   {"log_identity", storage::LogIdentity{kStorage, 9}.Encode()},
+                   {"meta_record", storage::EncodeMetaRecord(kStorage, Meta())},
+                   {"current", WithoutSeal(storage::EncodeCurrent({{kStorage, EnsembleId(7)}, 3, LogIndex(10)}))},
+                   {"servers",
+                    server::EncodeServers({{ServerId(1), {}, ""}, {ServerId(2), consensus::MemberRole::kLearner, ""}})},
+                   {"outcome", OutcomeBytes()},
+                   {"counters", statemachine::EncodeCounters({Zxid(9), SessionId(2), 1, 1000, 3, 1})},
+                   {"slots", SlotBytes()},
+                   {"segment_header", storage::EncodeSegmentHeader(kStorage, 7, storage::kSegmentHeaderBytes)},
+               });
 }
 
 }  // namespace synod::fuzz

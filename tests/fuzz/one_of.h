@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "coordinator/base/bytes.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/zookeeper_records.h"
@@ -25,7 +26,9 @@ void RunOneOf(const std::array<Check, kCount>& checks, std::string_view input) {
 }
 
 // `values` has one for each check, in their order.
-inline std::vector<Seed> InOrder(std::vector<Seed> values) {
+template <size_t kCount>
+std::vector<Seed> InOrder(const std::array<Check, kCount>&, std::vector<Seed> values) {
+  SYNOD_CHECK_EQ(values.size(), kCount) << "a seed too many or too few gives the later ones to the wrong checks";
   for (size_t i = 0; i < values.size(); ++i) values[i].bytes.insert(0, 1, static_cast<char>(i));
   return values;
 }

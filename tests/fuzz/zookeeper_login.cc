@@ -76,14 +76,16 @@ constexpr std::array<Check, 4> kLoginChecks = {CheckJaasFile, CheckJaasEntries, 
 void RunZooKeeperLogin(const Target&, std::string_view input) { RunOneOf(kLoginChecks, input); }
 
 std::vector<Seed> ZooKeeperLoginSeeds() {
-  std::vector<Seed> seeds = InOrder({
-      {"jaas_file", "// a\nServer { a.B required /* c */ user_a=\"\\101\\n${home}${{x}}\" b='c'; d optional; };"},
-      {"jaas_entries", "a.B required username=\"a\" password=b;"},
-      {"auth_to_local", "RULE:[2:$1@$0](.*@AD)s/(.)@.*/$1/g/L,DEFAULT"},
-      {"digest_response",
-       "charset=utf-8,username=\"a\",realm=\"r\",nonce=\"$\",nc=00000001,cnonce=\"c\",digest-uri=\"zookeeper/r\","
-       "maxbuf=65536,response=0123456789abcdef0123456789abcdef,qop=auth,authzid=\"a\""},
-  });
+  std::vector<Seed> seeds = InOrder(
+      kLoginChecks,
+      {
+          {"jaas_file", "// a\nServer { a.B required /* c */ user_a=\"\\101\\n${home}${{x}}\" b='c'; d optional; };"},
+          {"jaas_entries", "a.B required username=\"a\" password=b;"},
+          {"auth_to_local", "RULE:[2:$1@$0](.*@AD)s/(.)@.*/$1/g/L,DEFAULT"},
+          {"digest_response",
+           "charset=utf-8,username=\"a\",realm=\"r\",nonce=\"$\",nc=00000001,cnonce=\"c\",digest-uri=\"zookeeper/r\","
+           "maxbuf=65536,response=0123456789abcdef0123456789abcdef,qop=auth,authzid=\"a\""},
+      });
   seeds.push_back({"digest_without_realm",
                    "\3username=\"a\",nonce=\"$\",nc=00000001,cnonce=\"c\",digest-uri=\"zookeeper/r\","
                    "response=0123456789abcdef0123456789abcdef"});
