@@ -21,20 +21,10 @@
 #include "coordinator/tls/connection.h"
 #include "coordinator/tls/replace_stores.h"
 #include "tests/support/self_signed.h"
+#include "tests/unit/coordinator/runtime/net/payload.h"
 
 namespace synod::net {
 namespace {
-
-// Generated once, because that takes seconds under a sanitizer.
-const std::string& Payload() {
-  static const std::string kBytes = [] {
-    Random random(1);
-    std::string bytes(24 << 20, '\0');
-    for (char& byte : bytes) byte = static_cast<char>(random.Next());
-    return bytes;
-  }();
-  return kBytes;
-}
 
 // The parameter says whether the streams use TLS. The server's is offloaded.
 class IoThreadsTest : public ::testing::TestWithParam<bool> {

@@ -10,6 +10,7 @@
 #include "coordinator/runtime/net/tcp_stream.h"
 #include "coordinator/runtime/net/tls_handshaker.h"
 #include "tests/support/self_signed.h"
+#include "tests/unit/coordinator/runtime/net/payload.h"
 
 namespace synod::net {
 namespace {
@@ -28,7 +29,6 @@ class TlsStreamTest : public ::testing::Test {
         if (secured.ok()) server_ = std::move(secured->stream);
       });
     });
-    for (char& byte : data_) byte = static_cast<char>(random_.Next());
   }
 
   void RunUntil(const std::function<bool()>& condition) {
@@ -82,7 +82,7 @@ class TlsStreamTest : public ::testing::Test {
   std::vector<absl::Status> accepted_;
   std::unique_ptr<ByteStream> client_, server_;
   Random random_{1};
-  std::string data_ = std::string(12 << 20, '\0');
+  const std::string data_ = Payload().substr(0, 12 << 20);
   size_t written_ = 0;
   std::string received_;
 };
