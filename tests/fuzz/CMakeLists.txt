@@ -23,6 +23,10 @@ if(SYNOD_FUZZ)
   add_executable(fuzz main.cc)
   target_link_libraries(fuzz PRIVATE fuzz_targets)
   target_link_options(fuzz PRIVATE -fsanitize=fuzzer)
+  if(SYNOD_MOLD)
+    # libFuzzer's scan of the coverage counters is most of a short run. On Skylake it is much slower if its jumps cross a 32-byte boundary.
+    target_link_options(fuzz PRIVATE -Wl,--section-align=.text=32)
+  endif()
   return()
 endif()
 
