@@ -206,6 +206,8 @@ void Node::Drain() {
     if (!core_->HasOutput()) break;
     CarryOut(core_->TakeOutput());
   }
+  // A leader that was lost and heard again since the last drain, over a new connection, causes no role change.
+  if (!fatal_) MaybeResubmit();
   if (!fatal_) {
     proposer_.Flush(*core_);
     barriers_.OnApplied(deps_.state_machine->applied_index());

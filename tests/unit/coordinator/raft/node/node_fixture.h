@@ -58,12 +58,15 @@ class NodeTest : public ::testing::Test {
     while (executor_.now() < end && executor_.RunOne()) {
     }
   }
-  void Up(uint32_t server) {
+  static interfaces::PeerHello HelloOf(uint32_t server) {
     interfaces::PeerHello hello;
     hello.identity = Id(server);
     hello.ensemble = EnsembleId(7);
     hello.empty = false;
-    node_->OnPeerUp(hello);
+    return hello;
+  }
+  void Up(uint32_t server) {
+    node_->OnPeerUp(HelloOf(server));
     Run(absl::Milliseconds(20));
   }
   void Say(uint32_t server, interfaces::PeerMessage message) {

@@ -29,6 +29,21 @@ TEST_F(NodeTest, UnansweredCommandsAreAskedForOncePerLeaderAndConnectionToIt) {
   EXPECT_EQ(observer_.resubmits, 3) << "another leader";
 }
 
+// S2. The core loses and finds its leader between two outputs, so it reports no role change. A service that is not
+// asked to resubmit waits for a leader for ever.
+TEST_F(NodeTest, ResubmitsAfterReconnectingToTheLeaderWithinOneTurnOfTheLoop) {
+  Up(2);
+  Follow(Term(1));
+  ASSERT_EQ(observer_.resubmits, 1);
+  node_->OnPeerDown(ServerId(2));
+  node_->OnPeerUp(HelloOf(2));
+  node_->OnPeerMessage(Id(2), From(2, MessageType::kAppend, Term(1)));
+  Run(absl::Milliseconds(20));
+  EXPECT_EQ(observer_.resubmits, 2);
+  Follow(Term(1));
+  EXPECT_EQ(observer_.resubmits, 2);
+}
+
 // L5, counterexample 20
 TEST_F(NodeTest, AWallClockThatJumpsDoesNotMoveTheLogsClock) {
   Up(2);
