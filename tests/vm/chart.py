@@ -16,7 +16,7 @@ NODE_PORTS = range(30009, 30014)
 ONE_NODE = {"antiAffinity": "preferred", "resources": {"requests": {"cpu": "200m", "memory": "256Mi"}}}
 # Six servers on two emulated processors stall for seconds, so they get the longer timeouts that docs/troubleshooting.md advises.
 COORDINATOR = {"electionTimeoutMin": 3000, "electionTimeoutMax": 6000}
-BROKER = {**dict(line.split("=") for line in SLOW_MACHINE.splitlines()), "synod.disconnect.grace.ms": 15000}
+BROKER = dict(line.split("=") for line in SLOW_MACHINE.splitlines())
 VALUES = {
     "image": {"repository": "localhost/synod", "tag": "old", "pullPolicy": "Never"},
     "coordinator": {**ONE_NODE, "config": COORDINATOR},

@@ -30,7 +30,12 @@ rm -f etc/systemd/system/*.wants/podman* etc/systemd/system/*.wants/cni* etc/sys
   etc/systemd/system/timers.target.wants/*
 chroot . systemctl --quiet mask e2scrub_reap.service modprobe@.service getty.target serial-getty@.service systemd-logind.service \
   systemd-network-generator.service systemd-pstore.service systemd-binfmt.service systemd-update-utmp.service \
-  systemd-update-utmp-runlevel.service sys-kernel-debug.mount sys-kernel-tracing.mount dev-hugepages.mount kmod-static-nodes.service
+  systemd-update-utmp-runlevel.service sys-kernel-debug.mount sys-kernel-tracing.mount dev-hugepages.mount kmod-static-nodes.service \
+  dev-mqueue.mount systemd-sysusers.service systemd-modules-load.service systemd-random-seed.service systemd-tmpfiles-setup-dev.service
+find lib/systemd/system-generators -type f ! -name systemd-fstab-generator -delete
+mkdir etc/systemd/system/systemd-udev-trigger.service.d
+printf '[Service]\nExecStart=\nExecStart=udevadm trigger --action=add -s block -s net\n' \
+  >etc/systemd/system/systemd-udev-trigger.service.d/few.conf
 rm -f etc/hostname etc/resolv.conf
 echo '/dev/vda / ext4 defaults 0 1' >etc/fstab
 echo '127.0.0.1 localhost' >etc/hosts
@@ -43,11 +48,27 @@ for n in 1 2 3; do
   echo "10.9.0.$n host$n" >>etc/hosts
 done
 """
-# A small initial RAM disk halves the time of a boot.
+# A small initial RAM disk without udev saves more than half of a boot.
 SMALL_INITRD = r"""set -e
-mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/usr/share/initramfs-tools/modules.d"
-echo MODULES=list >"$1/etc/initramfs-tools/conf.d/small"
-printf 'virtio_pci\nvirtio_blk\n' >"$1/usr/share/initramfs-tools/modules.d/virtio"
+mkdir -p "$1/etc/initramfs-tools/conf.d" "$1/etc/initramfs-tools/hooks"
+cd "$1/etc/initramfs-tools"
+echo MODULES=list >conf.d/small
+cat >hooks/init <<'HOOK'
+#!/bin/sh
+[ "$1" != prereqs ] || exit 0
+. /usr/share/initramfs-tools/hook-functions
+modules="virtio_pci virtio_blk virtio_net virtio_rng"
+manual_add_modules $modules
+cat >"$DESTDIR/init" <<INIT
+#!/bin/sh -e
+modprobe -a $modules
+mount -t devtmpfs dev /dev
+mount -t ext4 /dev/vda /root
+mount -o move /dev /root/dev
+exec run-init /root /sbin/init
+INIT
+HOOK
+chmod +x hooks/init
 """
 NO_SOURCES = 'rm -f "$1"/etc/apt/sources.list "$1"/etc/apt/sources.list.d/*'
 

@@ -12,6 +12,8 @@ from tests.harness.report import check, eventually
 from tests.operations.runbook import PREAMBLE
 
 SECONDS = 600  # emulation is slow, and more so on a busy host
+# With random addresses, QEMU would translate the shared libraries again for every process.
+FAST_KERNEL = "norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 audit=0 nowatchdog net.ifnames=0"
 
 
 def free_port(kind=socket.SOCK_STREAM):
@@ -67,17 +69,24 @@ class Machine(contextlib.AbstractContextManager):
             "setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Westmere",
             *self.size, "-nodefaults", "-display", "none", "-no-reboot", "-serial", f"file:{self.path}/console",
             "-kernel", self.image / "kernel", "-initrd", self.image / "initrd",
-            "-append", f"root=/dev/vda console=ttyS0 quiet mitigations=off systemd.hostname={self.name}", "-device", "virtio-rng-pci",
+            "-append", f"console=ttyS0 quiet {FAST_KERNEL} systemd.hostname={self.name}", "-device", "virtio-rng-pci",
             *(word for disk in disks for word in ("-drive", f"file={disk},format=raw,if=virtio")),
             "-netdev", f"user,id=outside,restrict=on{forwards}", "-device", "virtio-net-pci,netdev=outside,mac=52:54:00:00:00:00,romfile=",
             "-netdev", f"socket,id=lan,mcast=239.255.9.0:{self.lan},localaddr=127.0.0.1",
             "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:00:0{self.number},romfile="], stdin=subprocess.DEVNULL)
 
-    def wait_for_login(self):
+    def console(self):
+        """Since the power was last turned on."""
+        return (self.path / "console").read_text(errors="replace")
+
+    def wait_for_console(self, text):
         def announced():
             check(self.process.poll() is None, "QEMU has exited; its message is above")
-            return b"ssh is ready" in (self.path / "console").read_bytes()
-        eventually(announced, f"{self.name} accepts a login", SECONDS)
+            return text in self.console()
+        eventually(announced, f"the console of {self.name} shows {text!r}", SECONDS)
+
+    def wait_for_login(self):
+        self.wait_for_console("ssh is ready")
         # The connection that all commands share must not hold the pipes of one of them.
         subprocess.run([*self.ssh, "true"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
 

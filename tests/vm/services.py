@@ -12,7 +12,11 @@ UNITS = "synod-coordinator synod-broker"
 LOCAL = "synod --servers 127.0.0.1:2181 --timeout 120s"
 NUMBERS = [str(number) for number in range(1, 101)]
 # With these defaults, an emulated processor would look like a failing disk or a dead broker.
-SLOW_MACHINE = "synod.log.dir.stall.ms=20000\nsynod.log.dir.slow.ms=20000\nzookeeper.session.timeout.ms=30000\n"
+SLOW_MACHINE = """synod.log.dir.stall.ms=20000
+synod.log.dir.slow.ms=20000
+zookeeper.session.timeout.ms=30000
+synod.disconnect.grace.ms=15000
+"""
 
 
 def start(machine, package):
