@@ -9,7 +9,10 @@ from tests.vm.machine import Machine, free_port, in_background
 from tests.vm.services import SLOW_MACHINE
 from tests.vm.workload import TOPICS, LostRecords, Workload
 
+# The journal is copied to the console, where it can be read up to the moment of a cut.
 SET_UP = """
+echo ForwardToConsole=yes | sudo tee -a /etc/systemd/journald.conf
+sudo systemctl restart systemd-journald
 for disk in vdb:/var/lib/synod vdc:/mnt/b; do
   sudo mkfs.{file_system} -q /dev/${{disk%:*}}
   sudo mkdir -p ${{disk#*:}}
@@ -36,6 +39,17 @@ sudo systemctl enable --now synod-coordinator synod-broker
 sudo systemctl enable --now synod-topic-backup synod-ensemble-backup
 sync
 """
+# The last backup copies only what is new, so nearly all that is restored was stored between two cuts.
+REBUILD = """
+sudo systemctl stop synod-topic-backup
+sudo -u synod {synod} topic backup /mnt/b/topics
+sudo systemctl stop synod-ensemble-backup synod-broker synod-coordinator
+sudo find /var/lib/synod/coordinator /var/lib/synod/broker /mnt/b/synod -mindepth 1 -delete
+sudo -u synod synod-coordinator --restore /mnt/b/ensemble --fence-wait 1s /etc/synod/zoo.cfg
+sudo systemctl start synod-coordinator synod-broker
+for topic in {topics}; do {synod} topic delete --force $topic; done
+sudo -u synod {synod} topic restore /mnt/b/topics --groups --execute
+"""
 MOVES = "while :; do for path in /var/lib/synod/broker /mnt/b/synod; do {} broker disks 1 --empty $path; done; done"
 
 
@@ -44,6 +58,7 @@ class Trial:
         self.machine, self.rng, self.workload = machine, rng, Workload(machine)
         self.synod = f"synod --servers {self.workload.zookeeper} --timeout 120s"
         self.restore_point, self.moves = None, 0
+        self.recovery_seconds, self.interrupted_recoveries = 0, 0
 
     def set_up(self, package, file_system, sync):
         create_topics = "\n".join(f"{self.synod} topic create {topic}" for topic in TOPICS)
@@ -53,23 +68,32 @@ class Trial:
         self.machine.run(SET_UP.format(file_system=file_system, zookeeper=self.machine.ports[0], kafka=self.machine.ports[1], sync=sync,
                                        slow=SLOW_MACHINE, create_topics=create_topics))
 
+    def cut_within(self, seconds):
+        time.sleep(self.rng.uniform(0, seconds))
+        self.machine.cut_power()
+        equal(re.findall("synod.*code=(?:killed|dumped).*", self.machine.console()), [], "crashes, which systemd's restarts would hide")
+
     def cut_under_load(self):
-        self.machine.wait_until("sudo journalctl --boot --identifier synod --grep 'Stored the restore point'", "the backup runs")
+        self.machine.wait_for_console("Stored the restore point")
         moves = ["sh", "-c", MOVES.format(f"{self.machine.path}/package/usr/bin/{self.synod}")]
         with in_background(moves, self.machine.path / "moves"), self.workload.running():
-            time.sleep(self.rng.uniform(0, 6))
-            journal = self.machine.run("sudo journalctl --boot --output cat --unit 'synod*'")
-            self.machine.cut_power()
-        equal(re.findall(".*code=(?:killed|dumped).*", journal), [], "crashes, which systemd's restarts would hide")
-        self.restore_point = re.findall(r"Stored the restore point (.*?): ", journal)[-1]
+            self.cut_within(8)
+        self.restore_point = re.findall(r"Stored the restore point (.*?): ", self.machine.console())[-1]
+
+    def begin_recovery(self):
+        self.machine.power_on()
+        self.machine.wait_for_console("Starting synod-coordinator")
 
     def start_again(self):
-        self.machine.boot()
-        if self.rng.random() < 0.2:  # while the servers recover
-            time.sleep(self.rng.uniform(0, 3))
-            self.machine.cut_power()
-            self.machine.boot()
+        self.begin_recovery()
+        if self.recovery_seconds and self.rng.random() < 0.2:
+            self.cut_within(self.recovery_seconds)
+            self.interrupted_recoveries += 1
+            self.begin_recovery()
+        started = time.monotonic()
+        self.machine.wait_for_login()
         self.machine.run("curl --fail --silent --retry 300 --retry-delay 1 --retry-all-errors 127.0.0.1:8090/caught-up")
+        self.recovery_seconds = time.monotonic() - started
 
     def check_restore_point(self):
         listing = self.machine.run(f"sudo synod topic backup /mnt/b/topics --list --to-time '{self.restore_point}'")
@@ -82,6 +106,9 @@ class Trial:
     def check_backups(self):
         self.machine.run("systemctl is-active synod-topic-backup; systemctl is-active synod-ensemble-backup")
         self.machine.run("sudo synod topic backup /mnt/b/topics --verify; sudo synod backup --verify /mnt/b/ensemble")
+
+    def rebuild_from_backups(self):
+        self.machine.run(REBUILD.format(synod=self.synod, topics=" ".join(topic.split()[0] for topic in TOPICS)))
 
 
 def run(image, options, file_system, cuts, sync="true"):
@@ -98,7 +125,9 @@ def run(image, options, file_system, cuts, sync="true"):
                 trial.check_backups()
             print(f"{file_system}: {cut} of {cuts} cuts, acknowledged {trial.workload.counts()}", flush=True)
         check(trial.workload.compacted, "no compaction has finished; use more --cuts")
-        print(f"{file_system}: replicas moved: {trial.moves}", flush=True)
+        print(f"{file_system}: replicas moved: {trial.moves}; further cuts during a recovery: {trial.interrupted_recoveries}", flush=True)
+        trial.rebuild_from_backups()
+        trial.workload.check(recent=cuts, restored=True)
 
 
 def nothing_is_lost_on_ext4(image, options):

@@ -84,7 +84,7 @@ class Workload:
                     raise
                 return None
 
-    def check(self, recent):
+    def check(self, recent, restored=False):
         """Records and znodes of the last `recent` rounds, and all else of every round."""
         def acknowledged(kind, rounds=self.rounds):
             return [fields for done in rounds for fields in done[kind]]
@@ -110,7 +110,10 @@ class Workload:
         equal({number for number, in acknowledged("aborted")} & set(first), set(), "aborted transactions that are read")
 
         committed, = eventually(self.committed_offsets, "the group has a coordinator", SECONDS)
-        check(committed.offset >= acknowledged("offset")[-1][0], f"the group's offset went back to {committed.offset}")
+        expected = acknowledged("offset")[-1][0]
+        if restored:  # P3: a backup lowers an offset to the end of its partition
+            expected = min(expected, max(values["records", 0]) + 1)
+        check(committed.offset >= expected, f"the group's offset went back to {committed.offset}")
 
         client = KazooClient(self.zookeeper, timeout=60)
         client.start(SECONDS)
