@@ -172,9 +172,17 @@ void EnsembleFaults::Pause(SimServer& server, uint64_t most_ms) {
   ++Count("pauses");
   say_(absl::StrCat("pause server ", server.id().value()));
   server.SetPaused(true);
-  world_->At(absl::Milliseconds(dice_.Between(10, most_ms)), [this, &server] {
+  const absl::Duration length = absl::Milliseconds(dice_.Between(10, most_ms));
+  world_->At(length, [this, &server] {
     if (server.paused()) say_(absl::StrCat("server ", server.id().value(), " goes on"));
     server.SetPaused(false);
+  });
+  if (!dice_.OneIn(3)) return;
+  // Peers close a silent connection. The server then finds the loss, the new connection and its messages in one turn.
+  world_->At(length / 2, [this, &server] {
+    if (!server.paused()) return;
+    ++Count("pauses with new connections");
+    for (const auto& peer : cast_->servers) network_->Reset(server.id(), peer->id());
   });
 }
 

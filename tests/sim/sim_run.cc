@@ -208,6 +208,12 @@ class Ensemble {
     return endpoint && server.node()->Status().removed && endpoint->service->Stats().sessions_served > 0;
   }
 
+  // Clients move away from a server that is not ready, so their progress does not show it.
+  static bool Ready(SimServer& server) {
+    const std::optional<Endpoint> endpoint = server.endpoint();
+    return endpoint && endpoint->service->Status().ready;
+  }
+
   bool Quiet() {
     if (!parents_there_) return false;  // calls are under way
     for (auto& client : cast_.clients) {
@@ -232,7 +238,7 @@ class Ensemble {
       }
       if (!status.started || !status.core.damaged.empty()) return false;
       if (!cast_.Complete(status)) return false;
-      if (status.applied != applied) return false;
+      if (status.applied != applied || !Ready(*server)) return false;
     }
     return true;
   }
@@ -250,7 +256,7 @@ class Ensemble {
                       " last ", s.core.last.value(), " commit ");
       absl::StrAppend(&why, s.core.commit.value(), " applied ", s.applied.value(), " damaged ", s.core.damaged.size(),
                       " voters ", s.configuration.VoterCount(), s.removed ? " removed" : "",
-                      s.roster.state.changing() ? " changing" : "",
+                      s.roster.state.changing() ? " changing" : "", Ready(*server) ? "" : " not ready",
                       ServesThoughRemoved(*server) ? " serves sessions (M4)]" : "]");
     }
     for (size_t i = 0; i < cast_.clients.size(); ++i) {

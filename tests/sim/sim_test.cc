@@ -53,6 +53,7 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "records to repair",
                                  "started over",
                                  "pauses",
+                                 "pauses with new connections",
                                  "partitions",
                                  "power cuts",
                                  "kills",
