@@ -210,7 +210,10 @@ class RandomEnsemble {
         to.role() == Role::kFollower && leader != ServerId(0) && just_heard_leader_.contains(message.to);
     const Term term = to.term();
     const bool stranger = !to.configuration().IsMember(message.from) && !guests_.contains({message.to, message.from});
+    const LogIndex commit = to.commit();
     to.Step(message);
+    if (to.role() == Role::kLeader && to.commit() > commit && to.TermAt(to.commit()) != to.term())
+      broken_ = "a leader committed an entry of an older term by counting its replicas (R05)";
     if (stranger && message.reject && to.term() != term) broken_ = "the answer of a stranger was believed (D10, R16)";
     if (sticks && message.type == MessageType::kVote && !message.transfer && to.leader() != leader)
       broken_ = "a candidate disturbed a server that hears its leader (L1)";
