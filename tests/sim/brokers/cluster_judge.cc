@@ -68,11 +68,27 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
     const TopicPartition partition{path.name, path.number};
     // Nothing can be lost of a partition that begins with a broker whose registration outlives its disk.
     const StateJudge::PartitionState& state = states_.states().at(partition);
+    CheckJoiningReplicas(partition, state);
     // An outdated sole member stays in the set until the logs were compared (B26).
     if (state.leader == kNoBroker && IsHeldOutside(partition, state, AcknowledgedEnd(partition))) continue;
     if (AcknowledgedEnd(partition) > 0 && !IsHeld(partition, state, 0))
       Violated(absl::StrCat(partition.ToString(), ": nobody in the in-sync set has all that was acknowledged, up to ",
                             records_->acknowledged_end(partition), ": ", *change.data, HeldText(partition)));
+  }
+}
+
+// A replica that the leader adds to the ISR must have reached the high watermark (B3). The other checks notice a
+// violation only if that replica is then left as the last member.
+void ClusterJudge::CheckJoiningReplicas(const TopicPartition& partition, const StateJudge::PartitionState& state) {
+  if (state.leader == kNoBroker || !broker(state.leader).up() || broker(state.leader).left()) return;
+  const auto* const leader = broker(state.leader).node()->replicas()->Find(partition.topic, partition.partition);
+  if (leader == nullptr || leader->leadership() == nullptr || leader->epoch() != state.leader_epoch) return;
+  if (leader->high_watermark() == leader->log()->start_offset()) return;  // a link skips ahead without its followers
+  for (const BrokerId id : state.isr) {
+    const int64_t end = broker(id).durability().HighestEnd(leader->topic_id(), partition.partition);
+    if (Contains(leader->leadership()->state().isr, id) || end >= leader->high_watermark()) continue;
+    Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " joins the ISR at offset ", end,
+                          ", below the high watermark ", leader->high_watermark(), " (B3)"));
   }
 }
 

@@ -67,6 +67,7 @@ class ClusterJudge {
                 const std::vector<broker::cluster::ZnodeChange>& transaction);
   void JudgeAssignment(const TopicPartition& partition, const std::vector<broker::BrokerId>& before,
                        const std::vector<broker::BrokerId>& after, bool state_written);
+  void CheckJoiningReplicas(const TopicPartition& partition, const StateJudge::PartitionState& state);
   void SeeOffset(const broker::cluster::ZnodeChange& change);
   int64_t AcknowledgedEnd(const TopicPartition& partition) const;
   bool IsHeld(const TopicPartition& partition, const StateJudge::PartitionState& state, int without) const;

@@ -1,5 +1,7 @@
 #include "tests/sim/brokers/durability_checker.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 
 namespace synod::sim {
@@ -19,9 +21,18 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
     }
     const bool interrupted = faulty && !reopened && partition->rewrites() != seen.rewrites;
     const bool certain = !interrupted && (seen.certain || (!reopened && log.synced_offset() > seen.synced));
-    seen = {log.synced_offset(), end, partition->rewrites(), checks_, certain};
+    seen = {log.synced_offset(), end, partition->rewrites(), checks_, certain, std::max(seen.highest_end, end)};
   });
   return wrong;
+}
+
+void DurabilityChecker::OnTampered() {
+  for (auto& [replica, seen] : seen_) seen = {.highest_end = seen.highest_end};
+}
+
+int64_t DurabilityChecker::HighestEnd(const broker::TopicId& topic, int32_t index) const {
+  const auto found = seen_.find({topic, index});
+  return found == seen_.end() ? 0 : found->second.highest_end;
 }
 
 }  // namespace synod::sim

@@ -18,7 +18,9 @@ class DurabilityChecker {
   std::string Check(broker::replication::Replicas* replicas, bool faulty);
   void OnRestart() { ++checks_; }
   // Stored bytes were changed or removed from outside.
-  void OnTampered() { seen_.clear(); }
+  void OnTampered();
+  // The highest end offset that the replica has ever had, whatever was truncated or lost since.
+  int64_t HighestEnd(const broker::TopicId& topic, int32_t index) const;
 
  private:
   struct Seen {
@@ -27,6 +29,7 @@ class DurabilityChecker {
     uint64_t rewrites = 0;
     uint64_t check = 0;  // the last one at which it was open
     bool certain = false;
+    int64_t highest_end = 0;
   };
   std::map<std::pair<broker::TopicId, int32_t>, Seen> seen_;
   uint64_t checks_ = 0;

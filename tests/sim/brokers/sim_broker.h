@@ -104,6 +104,7 @@ class SimBroker {
   std::optional<std::string> Bytes(const broker::TopicPartition& partition, int64_t end) const;
   const Counts& counts() const { return counts_; }
   const TruncationChecker& truncations() const { return truncations_; }
+  const DurabilityChecker& durability() const { return durability_; }
   // The transactions that its sweep has aborted, in all its incarnations.
   uint64_t SweptTransactions() const;
   // A fatal stop or an offline directory that no injected fault explains.
