@@ -102,8 +102,9 @@ class Builder:
     def compile_as(self, command, source, output, *options):
         words = shlex.split(command["command"])
         words[words.index("-o") + 1], words[words.index("-c") + 1] = output, source
-        # -w: a mutant may leave something unused.
-        subprocess.run([*words, *options, "-w"], cwd=self.build, check=True)
+        # -w: a mutant may leave something unused. With ccache, a later run does not compile the batches again.
+        subprocess.run(["ccache", *words, *options, "-w", "-MD"], cwd=self.build, check=True,
+                       env={**os.environ, "CCACHE_SLOPPINESS": "pch_defines,time_macros", "CCACHE_DEPEND": "1"})
 
     def link(self, objects, program):
         """`program` with the mutant: its own objects come first, then the mutant's, then the libraries."""
@@ -117,7 +118,7 @@ def hunt(builder, objects, mutant, seeds):
     """The seed that found it and what it said, or (None, ""). Raises ValueError if that seed fails without the mutant too."""
     kind = ["--brokers"] if mutant.file.startswith(OF_BROKERS) else []
     kind += ["--links"] if mutant.name.startswith("links:") else []
-    words = [builder.link(objects, "synod-sim"), *kind, "--seeds", str(seeds), "--until-failure"]
+    words = [builder.link(objects, "synod-sim"), *kind, "--seed", str(seeds.start), "--seeds", str(len(seeds)), "--until-failure"]
     try:
         said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE)
     except subprocess.TimeoutExpired:
@@ -169,25 +170,26 @@ def judge(builder, mutant, seeds):
             of_cores = not mutant.alone and mutant.file.startswith("coordinator/raft/consensus/")
             # The cheapest search first.
             if of_cores:
-                seed, why = hunt_cores(builder, objects, 5 * seeds)
+                seed, why = hunt_cores(builder, objects, 5 * len(seeds))
             if seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
                 seed, why = hunt(builder, objects, mutant, seeds)
             if seed is None and of_cores:
-                seed, why = hunt_cores(builder, objects, 20 * seeds)
+                seed, why = hunt_cores(builder, objects, 20 * len(seeds))
             if seed is not None:
                 return "ok", f"seed {seed}, {time.monotonic() - began:.0f} s: {why[:100]}"
             test = ask_test(builder, objects, mutant)
         except (ValueError, subprocess.CalledProcessError) as e:
             return "FAIL", str(e)
     if test is None:
-        return "FAIL", why or f"survives {seeds} seeds and the tests"
-    return ("test", test) if mutant.alone else ("FAIL", f"{why or f'no seed of {seeds}'}, only {test}")
+        return "FAIL", why or f"survives {len(seeds)} seeds and the tests"
+    return ("test", test) if mutant.alone else ("FAIL", f"{why or f'no seed of {len(seeds)}'}, only {test}")
 
 
 def main():
     parser = argparse.ArgumentParser(prog="scripts/mutants.sh")
     parser.add_argument("root")
     parser.add_argument("--seeds", type=int, default=2000)
+    parser.add_argument("--first-seed", type=int, default=1)
     parser.add_argument("--sample", type=int)
     parser.add_argument("words", nargs="*")
     given = parser.parse_intermixed_args()
@@ -200,7 +202,10 @@ def main():
     count = collections.Counter()
     with tempfile.TemporaryDirectory(prefix="mutants-") as scratch, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         builder = Builder(given.root, scratch)
-        for mutant, (verdict, how) in zip(mutants, pool.map(lambda mutant: judge(builder, mutant, given.seeds), mutants)):
+        seeds = range(given.first_seed, given.first_seed + given.seeds)
+        searches = {pool.submit(judge, builder, mutant, seeds): mutant for mutant in mutants}
+        for search in concurrent.futures.as_completed(searches):
+            mutant, (verdict, how) = searches[search], search.result()
             count[verdict] += 1
             print(f"{verdict:4} {mutant.name} ({mutant.breaks}): {how}", flush=True)
     print(f"{count['ok']} found by the simulators, {count['test']} by a test alone, {count['FAIL']} survive")
