@@ -3,7 +3,7 @@
 # detect it. An undetected bug is a failure, unless the list explains why no seed can detect it; then a unit test must.
 #   scripts/mutants.sh [--seeds N] [--first-seed N] [--sample N] [WORD...]
 #     --seeds N         at most N seeds per mutant (default 2000)
-#     --first-seed N    the simulators' first seed, to continue a shorter search (default 1)
+#     --first-seed N    the simulators' first seed, to continue a shorter search (default 1); the random ensembles always start at 1
 #     --sample N        only N mutants, spread evenly over the list
 #     WORD              only mutants whose name contains a WORD
 set -euo pipefail

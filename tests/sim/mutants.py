@@ -204,10 +204,13 @@ def main():
         builder = Builder(given.root, scratch)
         seeds = range(given.first_seed, given.first_seed + given.seeds)
         searches = {pool.submit(judge, builder, mutant, seeds): mutant for mutant in mutants}
-        for search in concurrent.futures.as_completed(searches):
-            mutant, (verdict, how) = searches[search], search.result()
-            count[verdict] += 1
-            print(f"{verdict:4} {mutant.name} ({mutant.breaks}): {how}", flush=True)
+        try:
+            for search in concurrent.futures.as_completed(searches):
+                mutant, (verdict, how) = searches[search], search.result()
+                count[verdict] += 1
+                print(f"{verdict:4} {mutant.name} ({mutant.breaks}): {how}", flush=True)
+        finally:
+            pool.shutdown(cancel_futures=True)  # otherwise an interrupted run would still search for every mutant
     print(f"{count['ok']} found by the simulators, {count['test']} by a test alone, {count['FAIL']} survive")
     return count["FAIL"] != 0
 
