@@ -57,6 +57,8 @@ SimClient::Op SimClient::MakeOp() {
   history.expected_version = version;
   uint64_t dice = options_.reads_only ? random_.Between(60, 99) : random_.Below(100);
   op.write = dice < 60;
+  // The version can be raised too early only in short windows, so the creates that ask for it must be frequent (L6).
+  if (options_.external_acls && op.write && random_.OneIn(3)) dice = 59;
   if (dice < 10) {
     history.call = RegisterCall::kCreate;
     op.request.operation = service::CreateOp{path, value};
@@ -136,7 +138,7 @@ void SimClient::MakeCreate(uint64_t dice, const std::string& value, Op* op) {
   create.mode = service::CreateMode::kPersistentSequential;
   if (dice < 54) {
     service::MultiOp multi{{service::CheckOp{"/seq"}}};
-    if (options_.large_multis && random_.OneIn(12)) multi.ops.resize(statemachine::kMaxMultiOps, service::CheckOp{"/"});
+    if (options_.large_multis && random_.OneIn(4)) multi.ops.resize(statemachine::kMaxMultiOps, service::CheckOp{"/"});
     multi.ops.emplace_back(std::move(create));
     op->request.operation = std::move(multi);
   } else if (dice < 55) {
@@ -151,7 +153,7 @@ void SimClient::MakeCreate(uint64_t dice, const std::string& value, Op* op) {
     txn.else_ops = {service::CheckOp{"/seq"}};
     op->request.operation = std::move(txn);
   } else {
-    if (options_.external_acls && values_ % 4 == 0) {
+    if (options_.external_acls && values_ % 4 != 0) {
       create.acl = access::Acl{{access::kAllPermissions, "world", "anyone"}, {access::kRead, "sasl", "bob"}};
     }
     op->request.operation = std::move(create);

@@ -33,7 +33,7 @@ struct ClientOptions {
   // No write of its own holds its reads back, so that it goes on reading from a leader that nobody follows any more.
   bool reads_only = false;
   bool large_multis = false;   // now and then one that needs state-machine version 2
-  bool external_acls = false;  // now and then a create that needs version 4
+  bool external_acls = false;  // many creates that need version 4
   size_t value_bytes = 0;      // at most, beyond the few that make a value unique
   // How much of the session's timeout it can count on: the servers' clocks may run fast.
   uint32_t timeout_per_mille = 1000;
