@@ -3,6 +3,8 @@ loopback, where it needs no emulation."""
 import contextlib
 import json
 import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from tests import ROOT
 from tests.harness.report import check, equal, eventually
@@ -137,12 +139,29 @@ class Kubernetes(contextlib.ExitStack):
     @contextlib.contextmanager
     def without_restarts(self):
         """Fails if the kubelet restarts a container, even in a pod that is deleted later."""
-        output = self.machine.path / "restarts"
+        output, restarted, ended = self.machine.path / "restarts", set(), threading.Event()
+
+        def report_restarts():
+            for pod, _, _, restarts, *_ in map(str.split, output.read_text().split("\n")[:-1]):
+                if restarts != "0" and pod not in restarted:
+                    restarted.add(pod)
+                    print(f"{pod} was restarted:\n{self.kubectl('logs', '--previous', '--tail', '100', pod, code=None)}", flush=True)
+
+        def follow():  # the kubelet deletes the log with the pod
+            while not ended.wait(1):
+                report_restarts()
+
         with in_background([self.bin / "kubectl", "--kubeconfig", self.config, "--cache-dir", self.machine.path / "cache", "get", "pods",
-                            "--watch", "--no-headers"], output) as watch:
-            yield
+                            "--watch", "--no-headers"], output) as watch, ThreadPoolExecutor(1) as pool:
+            following = pool.submit(follow)
+            try:
+                yield
+            finally:
+                ended.set()
+            following.result()
             check(watch.poll() is None, "the watch of the pods has ended")
-        equal([line for line in output.read_text().splitlines() if line.split()[3] != "0"], [], "restarted containers")
+        report_restarts()
+        equal(restarted, set(), "pods with restarted containers")
 
     def kubectl(self, *words, **options):
         return self.run(self.bin / "kubectl", "--cache-dir", self.machine.path / "cache", *words, **options)
