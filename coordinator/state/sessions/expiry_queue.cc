@@ -32,7 +32,7 @@ void ExpiryQueue::Clear() {
   entries_.clear();
   buckets_.clear();
   last_pop_us_.reset();
-  amnesty_us_ = 0;
+  amnesty_us_ = stalled_us_ = 0;
 }
 
 void ExpiryQueue::Set(SessionId session, OwnerGeneration generation, absl::Duration timeout, absl::Duration grace,
@@ -43,8 +43,8 @@ void ExpiryQueue::Set(SessionId session, OwnerGeneration generation, absl::Durat
   entry.generation = generation;
   entry.timeout_us = std::clamp(Us(timeout), tick_us_, kLongestUs);
   entry.grace_us = std::clamp(Us(grace), int64_t{0}, kLongestUs);
-  entry.heard_us = Us(now);
-  entry.closed_us.reset();
+  entry.heard = {Us(now), stalled_us_};
+  entry.closed.reset();
   entry.expiring = false;
   // A later deadline needs no move: the old bucket finds it when it falls due.
   if (!lies || BucketOf(DeadlineUs(entry)) < entry.bucket) Schedule(session, &entry);
@@ -53,7 +53,7 @@ void ExpiryQueue::Set(SessionId session, OwnerGeneration generation, absl::Durat
 bool ExpiryQueue::Touch(SessionId session, OwnerGeneration generation, absl::Duration now) {
   auto it = entries_.find(session);
   if (it == entries_.end() || it->second.generation != generation || it->second.expiring) return false;
-  it->second.heard_us = std::max(it->second.heard_us, Us(now));
+  it->second.heard = {std::max(it->second.heard.at_us, Us(now)), stalled_us_};
   return true;
 }
 
@@ -62,7 +62,7 @@ bool ExpiryQueue::Disconnected(SessionId session, OwnerGeneration generation, ab
   if (it == entries_.end()) return false;
   Entry& entry = it->second;
   if (entry.generation != generation || entry.expiring || entry.grace_us == 0) return false;
-  if (!entry.closed_us) entry.closed_us = Us(now);
+  if (!entry.closed) entry.closed = Start{Us(now), stalled_us_};
   if (BucketOf(DeadlineUs(entry)) < entry.bucket) Schedule(session, &entry);
   return true;
 }
@@ -82,9 +82,12 @@ std::optional<absl::Duration> ExpiryQueue::Remaining(SessionId session, absl::Du
 
 std::vector<ExpiryQueue::Due> ExpiryQueue::PopDue(absl::Duration now) {
   const int64_t now_us = Us(now);
-  bool stalled = last_pop_us_ && now_us - *last_pop_us_ > 2 * tick_us_;
+  const int64_t gap_us = now_us - last_pop_us_.value_or(now_us);
   last_pop_us_ = now_us;
-  if (stalled) amnesty_us_ = now_us;  // from here on everyone has a full timeout; the buckets follow lazily
+  if (gap_us > 2 * tick_us_) {
+    amnesty_us_ = now_us;              // the buckets follow lazily
+    stalled_us_ += gap_us - tick_us_;  // one tick counts, so that time passes even if every call is late
+  }
   std::vector<std::pair<int64_t, Due>> due;
   while (!buckets_.empty() && buckets_.begin()->first * tick_us_ <= now_us) {
     const int64_t bucket = buckets_.begin()->first;
@@ -98,8 +101,8 @@ std::vector<ExpiryQueue::Due> ExpiryQueue::PopDue(absl::Duration now) {
       if (deadline_us <= now_us) {
         due.push_back({deadline_us, {id, entry.generation}});
         entry.expiring = true;
-        entry.heard_us = now_us;  // comes again a timeout later if nothing came of it
-        entry.closed_us.reset();
+        entry.heard = {now_us, stalled_us_};  // comes again a timeout later if nothing came of it
+        entry.closed.reset();
       }
       Schedule(id, &entry);
     }
@@ -114,9 +117,12 @@ std::vector<ExpiryQueue::Due> ExpiryQueue::PopDue(absl::Duration now) {
 }
 
 int64_t ExpiryQueue::DeadlineUs(const Entry& entry) const {
-  int64_t deadline_us = std::max(entry.heard_us, amnesty_us_) + entry.timeout_us;
-  if (entry.closed_us) deadline_us = std::min(deadline_us, std::max(*entry.closed_us, amnesty_us_) + entry.grace_us);
-  return deadline_us;
+  const auto end_of = [this](const Start& start, int64_t period_us) {
+    const int64_t latest_restart_us = start.at_us + (stalled_us_ - start.stalled_us) + period_us;
+    return std::clamp(amnesty_us_, start.at_us, latest_restart_us) + period_us;
+  };
+  const int64_t deadline_us = end_of(entry.heard, entry.timeout_us);
+  return entry.closed ? std::min(deadline_us, end_of(*entry.closed, entry.grace_us)) : deadline_us;
 }
 
 void ExpiryQueue::Schedule(SessionId session, Entry* entry) {

@@ -51,8 +51,9 @@ class ExpiryQueue {
   void Remove(SessionId session);
 
   // The sessions due, in order of (deadline, id). Each counts as being expired from now on and comes again after its
-  // timeout (at least a tick) should it neither end nor be attached (the proposal was lost). After a stall of our own
-  // nobody is due: everyone gets one more full timeout, since what they sent meanwhile was not read.
+  // timeout (at least a tick) should it neither end nor be attached (the proposal was lost). A stall of our own
+  // restarts every timeout and grace, since what was sent meanwhile was not read. Repeated stalls must not keep a dead
+  // session, so each period lasts at most twice its length, not counting the stalls.
   std::vector<Due> PopDue(absl::Duration now);
   bool IsExpiring(SessionId session) const;
   // How long until it is due, if nothing is heard of it; zero: it is. nullopt: unknown.
@@ -62,12 +63,16 @@ class ExpiryQueue {
  private:
   // Inside, times are microseconds of the same clock: a new leader fills the queue for every session at once, and
   // dividing an absl::Duration costs as much as all the rest of it.
+  struct Start {
+    int64_t at_us = 0;
+    int64_t stalled_us = 0;  // stalled_us_ at that time
+  };
   struct Entry {
     OwnerGeneration generation;
     int64_t timeout_us = 0;
     int64_t grace_us = 0;
-    int64_t heard_us = 0;
-    std::optional<int64_t> closed_us;  // its connection's end
+    Start heard;
+    std::optional<Start> closed;  // its connection's end
     bool expiring = false;
     int64_t bucket = 0;  // where it lies; an id in any other bucket is stale
   };
@@ -78,7 +83,8 @@ class ExpiryQueue {
 
   const int64_t tick_us_;
   std::optional<int64_t> last_pop_us_;
-  int64_t amnesty_us_ = 0;                         // end of the last stall: nobody counts as silent from before it
+  int64_t amnesty_us_ = 0;                         // end of the last stall
+  int64_t stalled_us_ = 0;                         // total length of the stalls
   absl::flat_hash_map<SessionId, Entry> entries_;  // looked up only, never iterated
   absl::btree_map<int64_t, std::vector<SessionId>> buckets_;
 };

@@ -138,6 +138,28 @@ TEST_F(ExpiryQueueTest, AfterAStallOfOurOwnEveryoneGetsOneMoreTimeout) {
   EXPECT_EQ(Run(5010, 5200), (Dues{{5030, {B, G1}}, {5100, {A, G1}}, {5200, {A, G1}}}));
 }
 
+TEST_F(ExpiryQueueTest, RepeatedStallsKeepNoDeadSessionAndExpireNoLiveOne) {  // S5
+  for (const int64_t running : {10, 20, 50}) {
+    for (const int64_t stall : {20, 5000}) {
+      queue_.Clear();
+      queue_.Set(A, G1, Ms(300), Ms(0), Ms(0));
+      queue_.Set(B, G1, Ms(9000), Ms(100), Ms(0));
+      queue_.Set(C, G1, Ms(100), Ms(0), Ms(0));
+      queue_.Disconnected(B, G1, Ms(0));
+      Dues expired;
+      for (int64_t awake = 0; awake <= 2000; awake += 10) {
+        const absl::Duration now = Ms(awake + awake / running * stall);
+        for (const Due& due : queue_.PopDue(now)) {
+          expired.emplace_back(awake, due);
+          queue_.Remove(due.session);
+        }
+        if (awake % 90 == 0) queue_.Touch(C, G1, now);
+      }
+      EXPECT_EQ(expired, (Dues{{200, {B, G1}}, {600, {A, G1}}})) << stall << " ms after every " << running;
+    }
+  }
+}
+
 TEST_F(ExpiryQueueTest, AShorterTimeoutTakesEffectAtOnceAndALongerOneToo) {
   queue_.Set(A, G1, Ms(1000), Ms(0), Ms(0));
   queue_.Set(A, G2, Ms(50), Ms(0), Ms(0));
