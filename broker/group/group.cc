@@ -137,6 +137,10 @@ ErrorCode Group::MayCommitInTransaction(const MemberIdentity& identity, int32_t 
   return error == ErrorCode::kRebalanceInProgress ? ErrorCode::kNone : error;
 }
 
+void Group::ExpireBy(std::string_view member_id, absl::Duration deadline) {
+  if (Member* const member = members_.Find(member_id)) member->expires = std::min(member->expires, deadline);
+}
+
 void Group::Tick(absl::Duration now) {
   if (state_ == GroupState::kDead) return;
   members_.ForgetUntil(now);

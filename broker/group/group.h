@@ -67,6 +67,8 @@ class Group {
 
   // The same within a transaction: also during a rebalance, and from a producer that names no member.
   ErrorCode MayCommitInTransaction(const MemberIdentity& member, int32_t generation, absl::Duration now);
+  // Shortens the member's present session timeout. An unknown id is ignored.
+  void ExpireBy(std::string_view member_id, absl::Duration deadline);
   // Gives up who was not heard, ends a round that took too long.
   void Tick(absl::Duration now);
   // When Tick has something to do, if not earlier. Counts the members: not for every heartbeat.

@@ -82,6 +82,22 @@ void Membership::LoadConsumer(ConsumerState state, StoredGroup* stored) {
   }
 }
 
+RemainingTimeouts Membership::SilentMembers() const {
+  RemainingTimeouts remaining;
+  for (const auto& [id, expires] : silent_) remaining[id] = std::max(expires - now(), absl::ZeroDuration());
+  return remaining;
+}
+
+void Membership::ResumeTimeouts(const RemainingTimeouts& remaining) {
+  for (const auto& [id, left] : remaining)
+    classic_ ? classic_->ExpireBy(id, now() + left) : consumer_->ExpireBy(id, now() + left);
+  if (classic_) {
+    for (const auto& [id, member] : classic_->members().by_id()) silent_[id] = member.expires;
+  } else {
+    for (const auto& [number, member] : consumer_->roster().all()) silent_[member.id()] = member.expires;
+  }
+}
+
 void Membership::StartConsumer(const ConsumerState& state) {
   consumer_ = std::make_unique<ConsumerGroup>(world_->options, world_->image, &shared_->slices, &shared_->regexes,
                                               name_, state, &next_number_);
@@ -136,6 +152,7 @@ void Membership::ReplyWhenStored(Answer answer, bool confirm, absl::AnyInvocable
 }
 
 void Membership::Join(JoinRequest request, JoinReply reply) {
+  silent_.erase(request.member.member_id);
   if (consumer_ && !empty()) {
     return ReplyWhenStored(ApplyJoin(consumer_.get(), std::move(request), world_->random, now()), /*confirm=*/true,
                            std::move(reply));
@@ -151,12 +168,14 @@ void Membership::Join(JoinRequest request, JoinReply reply) {
 }
 
 void Membership::Sync(SyncRequest request, SyncReply reply) {
+  silent_.erase(request.member.member_id);
   if (consumer_) return ReplyWhenStored(ApplySync(consumer_.get(), request, now()), /*confirm=*/true, std::move(reply));
   classic_->Sync(std::move(request), now(), Later(world_->executor, std::move(reply)));
   Settle();
 }
 
 ErrorCode Membership::Heartbeat(const MemberIdentity& member, int32_t generation) {
+  silent_.erase(member.member_id);
   if (classic_) return classic_->Heartbeat(member, generation, now());
   const ErrorCode error = ApplyHeartbeat(consumer_.get(), member, generation, now());
   SetTimer();
@@ -174,6 +193,7 @@ std::vector<ErrorCode> Membership::Leave(const std::vector<MemberIdentity>& memb
 }
 
 void Membership::Heartbeat(ConsumerHeartbeat request, HeartbeatReply reply) {
+  silent_.erase(request.member.member_id);
   if (request.epoch == kJoinEpoch && request.member.member_id.empty())
     request.member.member_id = NewMemberId({.client_id = "member"}, world_->random);
   const Roster nobody;
@@ -196,6 +216,7 @@ void Membership::Heartbeat(ConsumerHeartbeat request, HeartbeatReply reply) {
 
 ErrorCode Membership::MayCommit(const Commit& commit) {
   if (consumer_) return consumer_->MayCommit(commit);
+  silent_.erase(commit.member.member_id);
   return commit.admission ? classic_->MayCommitInTransaction(commit.member, commit.generation, now())
                           : classic_->MayCommit(commit.member, commit.generation, now());
 }
@@ -214,6 +235,7 @@ void Membership::End(ErrorCode error) {
   if (ended()) return;
   if (consumer_) StartClassic({});
   ended_with_ = error;
+  silent_.clear();
   classic_->End(error);
   journal_.Fail(error);
 }

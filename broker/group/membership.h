@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -23,6 +24,9 @@ namespace synod::broker::group {
 
 struct SharedAssignment;
 
+// By member id: what is left of its session timeout.
+using RemainingTimeouts = std::map<std::string, absl::Duration>;
+
 // Loop thread only. Replies come in a later turn of the loop.
 class Membership {
  public:
@@ -36,6 +40,11 @@ class Membership {
   Membership(const GroupWorld* world, std::string name, Owner owner, StoredGroup* stored);
   // Starts the timer and the writes that loading calls for.
   void Begin() { Settle(); }
+  // Of the members that have sent nothing since the group was loaded. Loading restarts their session timeouts, so
+  // repeated reloads would keep a dead member forever (B7).
+  RemainingTimeouts SilentMembers() const;
+  // Before Begin, with the SilentMembers of the previous load, unless another broker may have had the group since.
+  void ResumeTimeouts(const RemainingTimeouts& remaining);
 
   void Join(JoinRequest request, JoinReply reply);
   void Sync(SyncRequest request, SyncReply reply);
@@ -97,6 +106,7 @@ class Membership {
   int64_t empty_since_ms_ = 0;
   ErrorCode ended_with_ = ErrorCode::kNone;
   absl::Duration timer_at_ = absl::InfiniteDuration();
+  std::map<std::string, absl::Duration> silent_;  // when each of SilentMembers expires
   bool awaits_slice_ = false;
   TaskScope scope_;
 };

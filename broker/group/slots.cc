@@ -29,13 +29,18 @@ void Slots::OnImage(const cluster::ImageDelta& delta) {
 }
 
 void Slots::OnReleased(int32_t number, ErrorCode error) {
-  Slot released = std::exchange(slots_[static_cast<size_t>(number)], {});
+  Slot& slot = slots_[static_cast<size_t>(number)];
+  slot.is_listed = false;
+  std::map<std::string, Seat> released = std::exchange(slot.seats, {});
   // First the groups, whose answers come in a later turn; the others may begin new requests at once, and find the slot
   // gone.
-  for (auto& [name, seat] : released.seats) {
-    if (seat.group != nullptr) seat.group->End(error);
+  for (auto& [name, seat] : released) {
+    if (seat.group == nullptr) continue;
+    if (RemainingTimeouts silent = seat.group->members().SilentMembers(); !silent.empty())
+      slot.silent_members[name] = std::move(silent);
+    seat.group->End(error);
   }
-  for (auto& [name, seat] : released.seats) {
+  for (auto& [name, seat] : released) {
     for (Use& use : seat.waiting) use(error, nullptr);
   }
 }
@@ -47,7 +52,9 @@ Slots::Slot* Slots::Held(const slots::Tenure& tenure) {
 // ---- reading ----
 
 void Slots::OnConfirmed(const slots::Tenure& tenure) {
-  for (const auto& [name, seat] : Held(tenure)->seats) Read(tenure, name);  // somebody waits for them
+  Slot& slot = *Held(tenure);
+  if (std::exchange(slot.last_claim, tenure.claim) != tenure.claim) slot.silent_members.clear();
+  for (const auto& [name, seat] : slot.seats) Read(tenure, name);  // somebody waits for them
   ListSoon(tenure);
 }
 
@@ -117,6 +124,8 @@ void Slots::TakeSeat(const slots::Tenure& tenure, const std::string& name, std::
     return owned_->After(slots::OwnedSlots::kRetryDelay, tenure, [this, tenure, name] { Read(tenure, name); });
   seat.is_overdue = false;
   seat.group = std::make_shared<LiveGroup>(world_, name, tenure.claim, std::move(*stored));
+  seat.group->members().ResumeTimeouts(slot->silent_members[name]);
+  slot->silent_members.erase(name);
   seat.group->Begin();
   for (Use& use : std::exchange(seat.waiting, {})) With(name, std::move(use));
 }
@@ -239,6 +248,7 @@ void Slots::CheckInvariants() const {
       SYNOD_CHECK(owned_->tenure(number)) << name;
       if (seat.group == nullptr) continue;
       SYNOD_CHECK(owned_->confirmed(number) && seat.group->claim() == owned_->tenure(number)->claim) << name << " (B8)";
+      SYNOD_CHECK(slot.last_claim == seat.group->claim()) << name << " (B7)";
       SYNOD_CHECK(seat.waiting.empty() && !seat.is_reading && !seat.is_overdue) << name;
       seat.group->CheckInvariants();
     }

@@ -71,6 +71,9 @@ class Slots {
   struct Slot {
     bool is_listed = false;  // every group that there is has a seat
     std::map<std::string, Seat> seats;
+    // These two outlast a release. While the claim is the same, no other broker has had the slot.
+    slots::SlotClaim last_claim;
+    std::map<std::string, RemainingTimeouts> silent_members;  // of the groups that have not been read again
   };
 
   void ListSoon(const slots::Tenure& tenure);

@@ -191,6 +191,13 @@ void ConsumerGroup::OnImage(const cluster::ImageDelta& delta) {
   });
 }
 
+void ConsumerGroup::ExpireBy(std::string_view member_id, absl::Duration deadline) {
+  ConsumerMember* const member = roster_.Find(member_id);
+  if (member == nullptr) return;
+  member->expires = std::min(member->expires, deadline);
+  first_deadline_ = std::min(first_deadline_, deadline);
+}
+
 void ConsumerGroup::Tick(absl::Duration now) {
   first_deadline_ = absl::InfiniteDuration();
   for (auto it = roster_.all().begin(); it != roster_.all().end();) {

@@ -54,6 +54,8 @@ class ConsumerGroup {
   ErrorCode MayFetch(std::string_view member_id, int32_t epoch);
 
   void OnImage(const cluster::ImageDelta& delta);
+  // Shortens the member's present session timeout. An unknown id is ignored.
+  void ExpireBy(std::string_view member_id, absl::Duration deadline);
   // Removes members that missed a deadline, and computes a target that is due.
   void Tick(absl::Duration now);
   absl::Duration next_tick() const;

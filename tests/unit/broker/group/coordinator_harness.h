@@ -61,6 +61,13 @@ class CoordinatorHarness {
     return broker;
   }
   void Kill(int32_t id) { brokers.erase(id); }
+  // The session does not expire.
+  void LoseSession(int32_t id, absl::Duration time) {
+    Broker& broker = *brokers.at(id);
+    broker.groups->OnSessionLost();
+    Run(time);
+    broker.groups->OnRegistered(*broker.registration);
+  }
 
   void CheckInvariants() const {
     for (const auto& [id, broker] : brokers) {

@@ -25,6 +25,16 @@ class ConsumerGroups : public ConsumerHarness {
   Client b = Consumer("b");
 };
 
+TEST_F(ConsumerGroups, B7RepeatedReloadsKeepNoDeadMemberAndRemoveNoLiveOne) {
+  Converge({&a, &b});
+  for (int reloads = 1; reloads <= 10; ++reloads) {
+    LoseSession(owner, absl::Seconds(60));
+    Run(absl::Seconds(10));  // of a session timeout of 45
+    Beat(&a);
+    EXPECT_EQ(a.assignment.size(), reloads < 5 ? 2u : 4u) << reloads;
+  }
+}
+
 TEST_F(ConsumerGroups, G1APartitionMovesOnlyAfterItsRevocationAlsoAcrossFailover) {
   BeginRevocation();
   for (int i = 0; i < 2; ++i) {
