@@ -19,7 +19,8 @@ namespace synod::broker::controller {
 
 // One time in office: all that is known and under way goes with it.
 struct Controller::Term {
-  Term(const Parts& parts, EventLog* events, const Appointment& appointment, std::function<void()> fenced)
+  Term(const Parts& parts, EventLog* events, absl::Duration* balance_due, const Appointment& appointment,
+       std::function<void()> fenced)
       : mandate(parts.store, parts.executor, appointment, std::move(fenced)),
         index(parts.image),
         states(&mandate, parts.image, &index, parts.options, events),
@@ -29,7 +30,7 @@ struct Controller::Term {
         elections(&mandate, parts.image, &states),
         slots(&mandate, parts.image),
         features(&mandate, parts.image),
-        balance(&mandate, parts.image, &index, &states, parts.options) {}
+        balance(&mandate, parts.image, &index, &states, parts.options, parts.clock, balance_due) {}
 
   void OnImage(const cluster::ImageDelta& delta) {
     index.OnImage(delta);
@@ -59,7 +60,8 @@ Controller::Controller(const Parts& parts)
       events_(parts.clock, parts.executor),
       seat_(parts.store, parts.image, parts.clock, parts.executor, parts.random, parts.options->id,
             {[this](const Appointment& appointment) {
-               term_ = std::make_unique<Term>(parts_, &events_, appointment, [this] { seat_.OnFenced(); });
+               term_ =
+                   std::make_unique<Term>(parts_, &events_, &balance_due_, appointment, [this] { seat_.OnFenced(); });
              },
              [this] { term_.reset(); }}) {}
 

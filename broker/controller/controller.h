@@ -55,6 +55,7 @@ class Controller {
 
   const Parts parts_;
   EventLog events_;
+  absl::Duration balance_due_ = absl::InfiniteDuration();
   std::unique_ptr<Term> term_;  // while acting
   int64_t seen_zxid_ = parts_.image->zxid();
   Seat seat_;

@@ -1,5 +1,6 @@
 #include "broker/controller/leader_balance.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "broker/controller/election.h"
@@ -7,13 +8,17 @@
 namespace synod::broker::controller {
 
 LeaderBalance::LeaderBalance(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                             PartitionStates* states, const BrokerOptions* options)
-    : mandate_(mandate), image_(image), index_(index), states_(states), options_(options) {
+                             PartitionStates* states, const BrokerOptions* options, const Clock* clock,
+                             absl::Duration* due)
+    : mandate_(mandate), image_(image), index_(index), states_(states), options_(options), clock_(clock), due_(due) {
   if (options_->auto_leader_rebalance) LookLater();
 }
 
 void LeaderBalance::LookLater() {
-  mandate_->After(options_->leader_rebalance_interval, [this] {
+  const absl::Duration now = clock_->Monotonic();
+  *due_ = std::clamp(*due_, now, now + options_->leader_rebalance_interval);
+  mandate_->After(*due_ - now, [this] {
+    *due_ = absl::InfiniteDuration();
     for (const auto& [id, broker] : image_->brokers()) {
       if (!broker.leaving) GiveBack(broker);
     }

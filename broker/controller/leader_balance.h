@@ -7,6 +7,7 @@
 #include "broker/controller/partition_index.h"
 #include "broker/controller/partition_states.h"
 #include "broker/model/options.h"
+#include "coordinator/base/clock.h"
 
 namespace synod::broker::controller {
 
@@ -14,8 +15,9 @@ namespace synod::broker::controller {
 class LeaderBalance {
  public:
   // All must outlive it. Looks every options->leader_rebalance_interval, if options->auto_leader_rebalance.
+  // `due` is the time of the next check, or infinite. It outlasts the term, so short terms do not postpone it (B7).
   LeaderBalance(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                PartitionStates* states, const BrokerOptions* options);
+                PartitionStates* states, const BrokerOptions* options, const Clock* clock, absl::Duration* due);
 
  private:
   void LookLater();
@@ -26,6 +28,8 @@ class LeaderBalance {
   const PartitionIndex* const index_;
   PartitionStates* const states_;
   const BrokerOptions* const options_;
+  const Clock* const clock_;
+  absl::Duration* const due_;
 };
 
 }  // namespace synod::broker::controller
