@@ -48,7 +48,6 @@ namespace {
 using coordination::SessionState;
 
 constexpr absl::Duration kAskAgain = absl::Milliseconds(100);
-constexpr absl::Duration kStrangerWait = absl::Seconds(30);
 // All three together stay below the 8 s after which process/signals.h ends a process that leaves.
 constexpr absl::Duration kHandOverWithin = absl::Seconds(4);
 constexpr absl::Duration kFarewellWithin = absl::Seconds(1);
@@ -349,7 +348,9 @@ absl::Status Server::Impl::Register() {
   how.broker.rack = options.rack;
   how.broker.ensemble_identity = ensemble_access.identity;
   how.broker.features = cluster::SupportedFeatures(options.features_held_back);
-  how.stranger_wait = kStrangerWait;
+  // A predecessor with another disk stays registered until its session expires, which can take two timeouts (S5).
+  const absl::Duration stranger_wait = std::max(how.stranger_wait, 3 * config.session_timeout);
+  how.stranger_wait = stranger_wait;
   coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const Registration& registration) { OnRegistered(registration); };
   callbacks.id_taken = [this](const std::string& message) {
@@ -359,7 +360,7 @@ absl::Status Server::Impl::Register() {
   registrar =
       std::make_unique<coordination::Registrar>(std::move(how), ensemble.get(), &clock, &loop, std::move(callbacks));
   registrar->Start();
-  const bool decided = Await(kStrangerWait + config.ensemble_within,
+  const bool decided = Await(stranger_wait + config.ensemble_within,
                              [&] { return registrar->registration().has_value() || !id_taken.empty(); });
   if (!id_taken.empty()) return absl::FailedPreconditionError(id_taken);
   return decided ? absl::OkStatus() : NoEnsemble("did not register this broker");

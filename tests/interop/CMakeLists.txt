@@ -33,6 +33,9 @@ synod_interop_test(kafka_cli 20 kafka/cli_test.py PROGRAMS synod-broker ${one_lo
 foreach(test faults groups ensemble transactions consumer_protocol)
   synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endforeach()
+if(SYNOD_LTO)  # only in `--long`: it waits for real session timeouts
+  synod_interop_test(kafka_timeouts 60 kafka/timeouts_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
+endif()
 synod_interop_test(kafka_group_storage 5 kafka/group_storage_test.py PROGRAMS synod-broker INPUTS broker/protocol/messages.txt)
 synod_interop_test(kafka_racks 5 kafka/racks_test.py PROGRAMS synod-broker INPUTS broker/protocol/messages.txt)
 synod_script_test(kafka_differences_page COMMAND kafka_conformance/run.py --check-docs INPUTS docs/internals/differences.md broker/protocol/messages.txt)
