@@ -18,6 +18,11 @@ class LostRecords(AssertionError):
     pass
 
 
+def is_stored(values, offset, value):
+    """librdkafka reports no offset for a batch that timed out, and that the success of the next batch then acknowledged."""
+    return list(values.values()).count(value) == 1 if offset is None else values.get(offset) == value
+
+
 class Workload:
     """The first two ports of `machine` lead to ZooKeeper's and to Kafka's protocol. The caller creates TOPICS."""
 
@@ -91,10 +96,11 @@ class Workload:
 
         Producer({**self.config, "transactional.id": load.TRANSACTIONAL_ID}).init_transactions(SECONDS)  # ends the open transaction
         records = acknowledged("record", self.rounds[-recent:])
-        starts = {("records", partition): offset for _, partition, offset in sorted(records, reverse=True)}
+        starts = {("records", partition): OFFSET_BEGINNING if offset is None else offset
+                  for _, partition, offset in sorted(records, reverse=True)}
         values = self.read(starts | dict.fromkeys([("compacted", 0), ("transactions", 0), ("transactions", 1)], OFFSET_BEGINNING))
         lost = [(partition, offset) for number, partition, offset in records
-                if values["records", partition].get(offset) != load.value(number)]
+                if not is_stored(values["records", partition], offset, load.value(number))]
         if lost:
             raise LostRecords(f"{len(lost)} of {len(records)} acknowledged records are lost or changed, first at {lost[0]}")
 
