@@ -123,6 +123,7 @@ void Session::OnTick(absl::Duration now) {
     lost_by_silence_ = true;
   }
   if ((phase_ == Phase::kConnecting || phase_ == Phase::kAttaching) && now >= attempt_deadline_) {
+    if (phase_ == Phase::kAttaching) ++attach_timeouts_;
     Break(absl::DeadlineExceededError(phase_ == Phase::kConnecting ? "timed out while connecting"
                                                                    : "timed out while establishing the session"),
           true, false, now);
@@ -196,9 +197,11 @@ void Session::StartConnecting(absl::Duration now) {
 void Session::OnStarted(uint64_t attempt, absl::Duration now) {
   if (attempt != attempt_ || phase_ != Phase::kConnecting) return;
   phase_ = Phase::kAttaching;
-  // A server holds an attach through an election for min(2 s, timeout / 3) (S6).
-  attempt_deadline_ =
-      now + std::clamp(timeout_ / 3 + absl::Milliseconds(200), times_.connect_timeout, absl::Milliseconds(2200));
+  // A server holds an attach through an election for min(2 s, timeout / 3) (S6). An attach is also a write, which
+  // may take longer on every server, so the limit doubles after each round of timeouts.
+  const size_t rounds = std::min<size_t>(attach_timeouts_ / addresses_.size(), 4);
+  const absl::Duration longest = std::max(timeout_ / 3 + absl::Milliseconds(200), times_.connect_timeout);
+  attempt_deadline_ = now + std::min(absl::Milliseconds(2200 << rounds), longest);
 }
 
 void Session::Break(const absl::Status& why, bool cancel, bool wait, absl::Duration now) {

@@ -196,6 +196,7 @@ class Session {
   absl::Duration heard_at_;
   absl::Duration waiting_since_ = absl::InfiniteDuration();  // of the oldest request unanswered on this stream
   int stalls_in_row_ = 0;
+  size_t attach_timeouts_ = 0;  // since the last attach that succeeded
 
   // Pings.
   struct SentPing {

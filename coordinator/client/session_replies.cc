@@ -64,6 +64,7 @@ void Session::OnConnected(const v1::Connected& connected, absl::Duration now) {
     watches_.BeginCatchUp();
   }
   phase_ = Phase::kOpen;
+  attach_timeouts_ = 0;
   attempt_deadline_ = absl::InfiniteDuration();
   broke_at_ = absl::InfiniteDuration();
   sent_ = 0;

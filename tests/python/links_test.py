@@ -46,6 +46,20 @@ def test_a_large_reply_and_a_large_event_arrive_over_a_slow_link(server, relay, 
         assert relay.connections == 2
 
 
+def test_a_session_opens_although_every_reply_takes_longer_than_the_first_attempt(server, root, monkeypatch):
+    read = synod.link.Stream.read
+
+    async def read_late(stream):
+        await asyncio.sleep(0.3)
+        return await read(stream)
+
+    monkeypatch.setattr(synod.session, "_ATTACH_SECONDS", 0.2)
+    monkeypatch.setattr(synod.link.Stream, "read", read_late)
+    with synod.Client(server.address, request_timeout=10) as client:
+        client.create(root, b"late")
+        assert client.get(root)[0] == b"late"
+
+
 def test_a_large_write_passes_a_proxy_that_takes_it_at_once(relay, root):
     with synod.Client(relay.address, timeout=3, request_timeout=10) as slow:
         slow.create(root)

@@ -70,7 +70,7 @@ class Session:
         self._pings: deque[tuple[int, float]] = deque()  # unanswered, with the time of sending
         self._ping_due = self._heard_at = self._lost_at = 0.0
         self._closing = False
-        self._stalls = 0  # in a row
+        self._stalls = self._attach_timeouts = 0  # in a row
         self._wake_writer = asyncio.Event()
         self.loop = asyncio.get_running_loop()
         self._link: Link | None = None
@@ -248,9 +248,17 @@ class Session:
         sent_at = now()
         connect = pb.Connect(session_id=self.id, password=self._password, timeout_ms=round(1000 * self.timeout), last_zxid=self.last_zxid,
                              confirmed_below=self._confirmed_below, credentials=self._servers.credentials)
-        async with asyncio.timeout(min(_ATTACH_SECONDS, self.timeout / 3 + 0.2) if self.id != 0 else _ATTACH_SECONDS):
-            await stream.write(pb.ClientMessage(connect=connect))
-            message = await stream.read()
+        # An attach is a write, which may be slow on every server, so the limit doubles after each round of timeouts (S6).
+        rounds = min(self._attach_timeouts // len(self._servers.addresses), 4)
+        limit = min(_ATTACH_SECONDS * (1 << rounds), self.timeout / 3 + 0.2)
+        try:
+            async with asyncio.timeout(limit if self.id != 0 else max(limit, _ATTACH_SECONDS)):
+                await stream.write(pb.ClientMessage(connect=connect))
+                message = await stream.read()
+        except TimeoutError:
+            self._attach_timeouts += 1
+            raise
+        self._attach_timeouts = 0
         connected = message.connected
         self.timeout = connected.timeout_ms / 1000
         if self.id == 0:

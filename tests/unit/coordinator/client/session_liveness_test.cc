@@ -52,6 +52,23 @@ TEST_F(SessionTest, AnAttemptThatHangsIsGivenUp) {
   EXPECT_EQ(servers_.size(), 2u);
 }
 
+TEST_F(SessionTest, AnAttachGetsMoreTimeAfterEachRoundOfTimeouts) {  // S6
+  Make({.timeout = absl::Seconds(30)});
+  for (const int64_t expected_ms : {2200, 4400, 8800, 10200, 10200}) {
+    for (int server = 0; server < 3; ++server) {
+      Attach();
+      EXPECT_EQ(session_->NextDeadline() - now_, absl::Milliseconds(expected_ms));
+      now_ = session_->NextDeadline();
+      Step();
+    }
+    now_ = session_->NextDeadline();  // the backoff
+  }
+  Open(30'000);
+  End(absl::UnavailableError("reset"));
+  Attach();
+  EXPECT_EQ(session_->NextDeadline() - now_, absl::Milliseconds(2200));
+}
+
 TEST_F(SessionTest, PingsGoAtASixthOfTheTimeout) {
   Make();
   Open();
