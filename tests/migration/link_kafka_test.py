@@ -7,6 +7,7 @@ import itertools
 import os
 import sys
 import time
+from collections import Counter
 
 import pytest
 
@@ -21,6 +22,8 @@ from tests.migration.load import Load, librdkafka
 from tests.security.kafka_wire import Connection, errors
 
 FULL = os.environ.get("SYNOD_LINK_KAFKA")
+KILLED_NODES = (1, 2) if FULL else (1,)
+ISOLATIONS = ("read_uncommitted", "read_committed")
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 LITERAL, PREFIXED = 3, 4
 READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS = 3, 4, 8, 10
@@ -101,15 +104,18 @@ def create_link(kafka, site, trust_store):
 
 
 def compare(kafka, site, load):
-    for topic, isolation in itertools.product(("orders", "payments"), ("read_uncommitted", "read_committed")):
+    for topic, isolation in itertools.product(("orders", "payments"), ISOLATIONS):
         assert site.records(topic, isolation) == kafka.records(topic, isolation), topic
     # Kafka stores a start offset once a minute, so deleted records can return when it is killed.
     assert site.records("trimmed") == {place: record for place, record in kafka.records("trimmed").items() if (0, 3) <= place < (1, 0)}
     assert set(load.orders) <= {record[1] for record in site.records("orders").values()}
-    payments = [record[1] for record in site.records("payments", "read_committed").values()]
-    assert all(payments.count(value) == 2 for value in load.payments)
-    # A killed Kafka can show an aborted transaction as committed, and then so does an exact copy.
-    assert {record[1] for record in site.records("payments").values() if record[1].startswith("abort")} - set(payments)
+    stored, visible = (Counter(record[1] for record in site.records("payments", isolation).values()) for isolation in ISOLATIONS)
+    assert not [value for value in load.payments if stored[value] != 2]
+    # A Kafka that is killed after it has acknowledged a commit or an abort can complete it without writing the markers. The records
+    # then share the outcome of the producer's next transaction, also in an exact copy.
+    aborted = {value for value in stored if value.startswith("abort")}
+    wrong_outcomes = {value for value in load.payments if visible[value] != 2} | (aborted & visible.keys())
+    assert len(wrong_outcomes) <= len(KILLED_NODES) < len(aborted)
     there, here = kafka.records("table"), site.records("table")
     assert all(here[place] == there[place] for place in here.keys() & there.keys())
     assert {record[0]: record for record in here.values()} == {record[0]: record for record in there.values()}
@@ -148,7 +154,7 @@ def test_move_from_kafka(tmp_path):
                 count_with_streams(kafka, tmp_path / "streams-kafka", 0)
                 assert archive_with_spark(kafka, tmp_path / "spark")
             before = read_as_groups(kafka, 30)
-            for number in list(kafka.nodes)[:2]:
+            for number in KILLED_NODES:
                 follower.launch([BIN / "synod", *backup, "--follow", "--every", "500ms"])
                 load.advance()
                 site.kill_broker(victim := site.controller())
