@@ -31,7 +31,10 @@ def gist(explanation: str) -> list[str]:
     # A script prints `FAIL NAME` and an indented traceback. The error follows the last frame, whose lines are indented further.
     lines = re.findall(r"\A(?:its last line|all its tests passed,|the process) .*", explanation)
     for test, details in re.findall(r"^(FAIL .*)\n((?: {4}.*\n)*)", explanation, re.M):
-        lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
+        if errors := re.findall(r"(?m)^ {4}E .*", details):  # pytest's form
+            lines += [test, *re.findall(r"(?m)^ {4}\S+:\d+: in .*", details)[-1:], *errors[:2]]
+        else:
+            lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
     if explanation.startswith("its last line"):
         lines += explanation.splitlines()[1:][-2:]  # usually an uncaught exception
     return [line[:GIST_WIDTH] for line in (lines or explanation.splitlines())[:GIST_LINES]]

@@ -62,6 +62,10 @@ def summary_says_why_a_test_failed(tree):
           ["FAIL first", "AssertionError: got 1, want 2", "FAIL second", "AssertionError: got 3, want 4"])
     (tree / "suite.py").write_text("raise OSError('outside any test')\n")
     equal(run(tree)[1].splitlines()[-2].strip(), "OSError: outside any test")
+    (tree / "suite.py").write_text("from tests.harness.pytest_suite import run_pytest\n"
+                                   "def helper(number): assert number == 2\ndef test_it(): helper(1)\n"
+                                   "if __name__ == '__main__': raise SystemExit(run_pytest(__file__))\n")
+    equal([line.strip() for line in run(tree)[1].splitlines()[-3:-1]], ["suite.py:2: in helper", "E   assert 1 == 2"])
 
 
 def share_is_lifted_in_a_long_run(tree):
