@@ -24,6 +24,7 @@ from tests.security.kafka_wire import Connection, errors
 FULL = os.environ.get("SYNOD_LINK_KAFKA")
 KILLED_NODES = (1, 2) if FULL else (1,)
 ISOLATIONS = ("read_uncommitted", "read_committed")
+EARLIEST = -2
 TOPIC, GROUP, CLUSTER = 2, 3, 4
 LITERAL, PREFIXED = 3, 4
 READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS = 3, 4, 8, 10
@@ -154,6 +155,10 @@ def test_move_from_kafka(tmp_path):
                 count_with_streams(kafka, tmp_path / "streams-kafka", 0)
                 assert archive_with_spark(kafka, tmp_path / "spark")
             before = read_as_groups(kafka, 30)
+            # Both copies must have the start offsets before Kafka can forget them.
+            wait(lambda: site.describe("old")["partitions"] >= 12, "the link has created the topics")
+            wait(lambda: drivers.Kcat(site.bootstrap()).offsets_at("trimmed", 2, EARLIEST) == [3, 10], "the link has the start offsets")
+            synod(*backup)
             for number in KILLED_NODES:
                 follower.launch([BIN / "synod", *backup, "--follow", "--every", "500ms"])
                 load.advance()
