@@ -31,8 +31,8 @@ def gist(explanation: str) -> list[str]:
     # A script prints `FAIL NAME` and an indented traceback. The error follows the last frame, whose lines are indented further.
     lines = re.findall(r"\A(?:its last line|all its tests passed,|the process) .*", explanation)
     for test, details in re.findall(r"^(FAIL .*)\n((?: {4}.*\n)*)", explanation, re.M):
-        if errors := re.findall(r"(?m)^ {4}E .*", details):  # pytest's form
-            lines += [test, *re.findall(r"(?m)^ {4}\S+:\d+: in .*", details)[-1:], *errors[:2]]
+        if frames := re.findall(r"(?m)^ {4}\S+:\d+: in .*", details):  # pytest's form
+            lines += [test, frames[-1], *re.findall(r"(?m)^ {4}E .*", details.rpartition(frames[-1])[2])[:2]]
         else:
             lines += [test, *re.split(r"(?m)^ {6}File .*\n(?: {8}.*\n)*", details)[-1].splitlines()[:2]]
     if explanation.startswith("its last line"):
