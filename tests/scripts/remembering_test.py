@@ -43,6 +43,8 @@ set_tests_properties(quick PROPERTIES LABELS "script;always")
     "tests/clients/kafka.py": "VERSION = 1\n",
 }
 BOTH = {"coordinator", "broker"}
+# The tree of `--long` gives the ensemble's suites the real programs, which include their Kafka side.
+KAZOO_IF_LONG = {"kazoo"} if "SYNOD_LTO:BOOL=ON" in (BUILD / "CMakeCache.txt").read_text() else set()
 
 
 class Project:
@@ -149,8 +151,8 @@ def real_inputs():
 
 @pytest.mark.parametrize(("ending", "want"), [
     ("/libbroker_handlers.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"}),
-    ("/libbroker_formats.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"}),
-    ("/libbroker_tools_cli.a", {"kafka_clients", "kafka_cli", "operations_runbooks"}),
+    ("/libbroker_formats.a", {"kafka_clients", "kafka_cli", "operations_runbooks", "broker_handlers_test"} | KAZOO_IF_LONG),
+    ("/libbroker_tools_cli.a", {"kafka_clients", "kafka_cli", "operations_runbooks"} | KAZOO_IF_LONG),
     ("/libcoordinator_server.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks"}),
     ("/libcoordinator_base.a", {"kazoo", "kafka_clients", "kafka_cli", "operations_runbooks", "raft_test", "broker_handlers_test"}),
     ("/tests/interop/kazoo/kazoo_test.py", {"kazoo"}),
