@@ -28,6 +28,7 @@ class Ensemble:
         self.alice.create("/private", acl=[make_digest_acl("alice", "secret", all=True)])
         self.alice.create("/private/plan")
         self.bob.create("/hot")
+        self.alice.sync("/hot")  # her server may not have applied it yet
 
     def connect(self, server, **options):
         client = KazooClient(server.address, timeout=40, **options)
