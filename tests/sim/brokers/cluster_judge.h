@@ -44,6 +44,7 @@ class ClusterJudge {
   std::string Damaged() const;
   // How many replicas of topics that the ensemble ever had are in quarantine on running brokers (B9).
   size_t Quarantined() const;
+  bool EverHad(const broker::TopicId& id) const { return ids_.contains(id); }
   // Once all is settled and sound, and nobody writes.
   void JudgeLogs();
 

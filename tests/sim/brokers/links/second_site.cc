@@ -190,6 +190,20 @@ void SecondSite::Rewind() {
   StartProducer();
 }
 
+// As `topic purge`, for segments that lost their topic id in a crash and were quarantined under a new one. Replicas of
+// a deleted topic must be erased without this.
+void SecondSite::PurgeUnidentified(const std::string& topic) {
+  for (const auto& each : brokers_) {
+    if (!each->up()) continue;
+    for (const auto& [key, log] : each->node()->replicas()->quarantined()) {
+      const std::string path = cluster::TombstonePath(key.first);
+      if (key.second.topic != topic || judge_.EverHad(key.first) || below_.Get(path).has_value()) continue;
+      ++(*parts_.counts)["conflicts purged"];
+      below_.ensemble()->Commit({PutWithParents(path, cluster::EncodeTombstone({.topic = topic}))});
+    }
+  }
+}
+
 // ---- the end ----
 
 std::vector<broker::TopicPartition> SecondSite::SteadyPartitions() const {
@@ -224,6 +238,7 @@ std::string SecondSite::WhyNotCaughtUp() {
   for (const broker::TopicPartition& name : SteadyPartitions()) {
     const auto* const leader = site_.Leader(name);
     const auto linked = site_.Linked(name.topic);
+    if (!linked.has_value() && Reports(cluster::kLinkConflict, name.topic)) PurgeUnidentified(name.topic);
     if (leader == nullptr || !linked.has_value()) return name.ToString() + " is not copied";
     const cluster::LinkedPartition state = linked->partition(name.partition);
     const bool may_lack_proof = attached_ && (leader->log()->settings().compact || name.topic == kExpiringTopic);

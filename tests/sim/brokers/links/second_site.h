@@ -47,6 +47,7 @@ class SecondSite {
   void StartProducer();
   void CutSites();
   void KeepTombstones();
+  void PurgeUnidentified(const std::string& topic);
   // In one transaction with the link's znode, as `synod link` does.
   void ChangeTopics(const Edit& edit);
   void Promote();
