@@ -31,6 +31,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   if (seeds < 20) return;
   // A run whose faults miss is no proof.
   for (const std::string must : {"crashes",
+                                 "crashes set for a recovery",
                                  "power cuts",
                                  "pauses",
                                  "partitions",

@@ -19,9 +19,13 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
       wrong = absl::StrCat(partition->name().ToString(), " was opened with end offset ", end, ", but had synced ",
                            seen.synced, " of ", seen.end, " (B29)");
     }
-    const bool interrupted = faulty && !reopened && partition->rewrites() != seen.rewrites;
+    const bool rewritten = !reopened && partition->rewrites() != seen.rewrites;
+    const bool interrupted = faulty && rewritten;
     const bool certain = !interrupted && (seen.certain || (!reopened && log.synced_offset() > seen.synced));
-    seen = {log.synced_offset(), end, partition->rewrites(), checks_, certain, std::max(seen.highest_end, end)};
+    // A reopened log counts only its checkpoint as synced, but a second crash must not take the rest.
+    const int64_t kept = seen.certain && !rewritten ? std::min(seen.synced, end) : 0;
+    seen = {std::max(log.synced_offset(), kept), end, partition->rewrites(), checks_, certain,
+            std::max(seen.highest_end, end)};
   });
   return wrong;
 }

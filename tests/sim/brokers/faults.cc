@@ -104,7 +104,12 @@ void BrokerFaults::LookAfter() {
 
 void BrokerFaults::StartLater(SimBroker& broker, uint64_t most_ms) {
   world_->At(absl::Milliseconds(random_.Between(10, most_ms)), [this, &broker] {
-    if (!broker.up()) say_(absl::StrCat("start broker ", broker.id()));
+    if (broker.up()) return;
+    say_(absl::StrCat("start broker ", broker.id()));
+    if (!ended_ && random_.OneIn(8)) {
+      ++Count("crashes set for a recovery");
+      AnyVolume(broker).disk().StopAfterSyncs(random_.Below(40));
+    }
     broker.Start();
   });
 }
@@ -217,7 +222,7 @@ void BrokerFaults::Spoil(SimBroker& broker) {
   }
   if (random_.OneIn(3)) {
     for (const auto& [partition, state] : judge_->states().states()) {
-      if (random_.OneIn(4) || !broker.LoseDirectory(partition)) continue;
+      if (random_.OneIn(4) || !broker.LoseDirectory(partition, state)) continue;
       ++Count("lost directories");
       say_(absl::StrCat("broker ", broker.id(), " loses the directory of ", partition.ToString()));
     }
@@ -264,7 +269,7 @@ bool BrokerFaults::GiveUpCorruptLastCopy() {
     ++Count("corrupt last copies given up");
     say_("the operator removes the last copy of " + partition.ToString());
     fragile_->Crash(CrashKind::kKeepAll);
-    fragile_->LoseDirectory(partition);
+    fragile_->LoseDirectory(partition, state);
     fragile_->Start();
     return true;
   }

@@ -155,7 +155,9 @@ void SimBroker::Build() {
   durability_.OnRestart();
   process.loop->AfterEachTask([this] {
     node()->CheckInvariants();
-    const std::string wrong = truncations_.Check(node()->replicas()) + durability_.Check(node()->replicas(), MayFail());
+    const std::string wrong = truncations_.Check(node()->replicas()) +
+                              durability_.Check(node()->replicas(), MayFail()) +
+                              rejoins_.Check(node()->replicas(), process_->image, log_dir_id_);
     if (!wrong.empty()) Fail(absl::InternalError(wrong));
   });
   process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
@@ -430,13 +432,14 @@ void SimBroker::Wipe() {
   log_dir_id_ = absl::StrCat("disk-", id_, "-", ++disks_);
 }
 
-bool SimBroker::LoseDirectory(const TopicPartition& partition) {
+bool SimBroker::LoseDirectory(const TopicPartition& partition, const broker::cluster::PartitionState& state) {
   SimVolume* const volume = VolumeOf(partition);
   if (volume == nullptr) return false;
   SimDisk* const disk = &volume->disk();
   const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString());
   const broker::TopicId topic = broker::log::StoredTopic(disk, directory).value_or(broker::TopicId());
   if (topic.empty() || !disk->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
+  if (HeldEnd(topic, partition.partition) > 0) rejoins_.OnLost(topic, partition.partition, state);
   held_.erase({topic, partition.partition});
   return true;
 }

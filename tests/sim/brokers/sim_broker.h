@@ -19,6 +19,7 @@
 #include "tests/sim/brokers/ensemble.h"
 #include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/record_truth.h"
+#include "tests/sim/brokers/rejoin_checker.h"
 #include "tests/sim/brokers/served.h"
 #include "tests/sim/brokers/sim_volume.h"
 #include "tests/sim/brokers/truncation_checker.h"
@@ -61,7 +62,7 @@ class SimBroker {
   // All disks are replaced by empty ones. REQUIRES crashed.
   void Wipe();
   // Somebody removes the directory of one replica. REQUIRES crashed. False: there is none.
-  bool LoseDirectory(const broker::TopicPartition& partition);
+  bool LoseDirectory(const broker::TopicPartition& partition, const broker::cluster::PartitionState& state);
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
@@ -168,6 +169,7 @@ class SimBroker {
   Counts counts_;
   TruncationChecker truncations_;
   DurabilityChecker durability_;
+  RejoinChecker rejoins_{broker::BrokerId(id_)};
   std::optional<std::string> fatal_;
 };
 
