@@ -64,7 +64,7 @@ void EnsembleFaults::Next(int number) {
     Next(number + 1);
     if (!plan_->Strikes(number)) return;
     dice_ = dice;
-    StrikeAny();
+    if (!WipeLastOlderServer()) StrikeAny();
   });
 }
 

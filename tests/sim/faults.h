@@ -75,6 +75,9 @@ class EnsembleFaults {
   void RaceSnapshot();
   // ---- disks and clocks ----
   void WipeAny();
+  bool WipeLastOlderServer();
+  bool MayWipe() const;
+  void Wipe(SimServer& server);
   void SpoilAny();
   void SpoilRunning();
   void SpoilAll();

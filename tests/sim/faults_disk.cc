@@ -6,11 +6,25 @@
 
 namespace synod::sim {
 
+void EnsembleFaults::WipeAny() {
+  if (MayWipe()) Wipe(Any());
+}
+
+// While it rejoins, every member supports the next version (L6).
+bool EnsembleFaults::WipeLastOlderServer() {
+  const auto is_older = [](const auto& server) {
+    return server->up() && server->state_machine()->version_known() < statemachine::kVersionKnown;
+  };
+  if (std::ranges::count_if(cast_->servers, is_older) != 1 || !MayWipe() || dice_.OneIn(2)) return false;
+  Wipe(**std::ranges::find_if(cast_->servers, is_older));
+  return true;
+}
+
 // One server at a time loses its disk, and only while all members are voters and up: a minority, as the design promises
 // to survive.
-void EnsembleFaults::WipeAny() {
-  if (cast_->Voters() < 3 || RotIsPending() || !cast_->Healthy()) return;
-  SimServer& server = Any();
+bool EnsembleFaults::MayWipe() const { return cast_->Voters() >= 3 && !RotIsPending() && cast_->Healthy(); }
+
+void EnsembleFaults::Wipe(SimServer& server) {
   if (!cast_->Listed(server)) return;
   ++Count("wipes");
   fragile_ = &server;
