@@ -18,7 +18,8 @@ import threading
 import time
 
 
-PATIENCE = 1200  # seconds for all seeds of a mutant
+PATIENCE = 1200  # seconds after which a short search counts as hung
+SECONDS_PER_SEED = 10  # extends that limit for a long search; 20 random ensembles count as one seed
 OF_BROKERS = "broker/"  # what only the simulator of brokers runs
 
 
@@ -119,10 +120,11 @@ def hunt(builder, objects, mutant, seeds):
     kind = ["--brokers"] if mutant.file.startswith(OF_BROKERS) else []
     kind += ["--links"] if mutant.name.startswith("links:") else []
     words = [builder.link(objects, "synod-sim"), *kind, "--seed", str(seeds.start), "--seeds", str(len(seeds)), "--until-failure"]
+    limit = max(PATIENCE, SECONDS_PER_SEED * len(seeds))
     try:
-        said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE)
+        said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=limit)
     except subprocess.TimeoutExpired:
-        return None, f"no seed has failed in {PATIENCE} s"
+        return None, f"no seed has failed in {limit} s"
     found = re.search(r"^seed (\d+): (.*)", said.stdout, re.M)
     if not found:
         return None, ""
@@ -135,11 +137,12 @@ def hunt(builder, objects, mutant, seeds):
 def hunt_cores(builder, objects, seeds):
     """The same by the random ensembles of consensus cores, which are small: a hundred seeds of them take as long as one of all."""
     words = [builder.link(objects, builder.test_of("coordinator/raft/consensus/core.cc")), "--gtest_filter=RandomEnsemble.*"]
+    limit = max(PATIENCE, SECONDS_PER_SEED * seeds // 20)
     try:
-        said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=PATIENCE, cwd=builder.build,
+        said = subprocess.run(words, capture_output=True, text=True, errors="replace", check=False, timeout=limit, cwd=builder.build,
                               env={**os.environ, "SYNOD_SEEDS": str(seeds)})
     except subprocess.TimeoutExpired:
-        return None, f"no seed has failed in {PATIENCE} s"
+        return None, f"no seed has failed in {limit} s"
     found = re.search(r"SYNOD_SEED=(\d+)", said.stdout + said.stderr)
     return (int(found.group(1)), "among consensus cores alone") if found else (None, "")
 
