@@ -135,7 +135,7 @@ def hunt(builder, objects, mutant, seeds):
 
 
 def hunt_cores(builder, objects, seeds):
-    """The same by the random ensembles of consensus cores, which are small: a hundred seeds of them take as long as one of all."""
+    """The same by the random ensembles of consensus cores, which are small and over ten times as fast."""
     words = [builder.link(objects, builder.test_of("coordinator/raft/consensus/core.cc")), "--gtest_filter=RandomEnsemble.*"]
     limit = max(PATIENCE, SECONDS_PER_SEED * seeds // 20)
     try:
