@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every long check that a release needs, as root, and prints one table. On two cores that takes most of a day. Run it again after an
 # interruption or a failure: a check that has passed is not repeated until the product changes, and one that has failed is repeated
-# with the same seeds. A skip is a failure. It needs micromamba on PATH, and the whole git history.
+# with the same seeds, and then with new ones. A skip is a failure. It needs micromamba on PATH, and the whole git history.
 #   scripts/qualify.sh [CHECK...]    only the checks whose names begin with a CHECK
 #   scripts/qualify.sh --status      only print the table
 # The logs are in run/qualify. The exit code is 0 if all the chosen checks have passed.
@@ -65,7 +65,8 @@ run_check() {
   local result=$1 seed=$2 command=$3 outcome=passed note='' words
   trap 'exit 255' INT TERM  # an interrupted check has no result, and xargs starts no other
   # Otherwise a rare fault would pass on the second try.
-  [[ ! -f $result.failed-seed ]] || seed=$(<"$result.failed-seed") note="  (see $result.failures)"
+  [[ ! -f $result.failed-seed ]] || seed=$(<"$result.failed-seed")
+  [[ ! -f $result.failures ]] || note="  (see $result.failures)"
   if [[ $command =~ SEED\+([0-9]+) ]]; then command=${command/"${BASH_REMATCH[0]}"/$((seed + BASH_REMATCH[1]))}; fi
   read -ra words <<<"${command/SEED/$seed}"
   echo "qualify.sh: ${words[*]}" >&2
@@ -75,6 +76,10 @@ run_check() {
   if [[ $outcome == FAILED ]]; then
     echo "$seed" >"$result.failed-seed"
     cat "$result.log" >>"$result.failures"
+  elif [[ -f $result.failed-seed && $3 == *SEED* ]]; then
+    rm "$result.failed-seed"
+    run_check "$@"
+    return
   fi
   printf '%-8s %7d  %s\n' "$outcome" $(((SECONDS + 59) / 60)) "${words[*]}$note" >"$result"
 }

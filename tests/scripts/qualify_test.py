@@ -48,7 +48,8 @@ def it_resumes_until_the_product_changes(root):
     code, calls, results = qualify("sim-links")
     equal((code, results), (1, ["FAILED"]), "a skip")
     (root / "sim-does").unlink()
-    equal(qualify("sim-links"), (0, calls, ["passed"]), "the seeds of a failure are repeated")
+    code, again, results = qualify("sim-links")
+    equal((code, again[:1], len(set(again)), results), (0, calls, 2, ["passed"]), "the seeds of a failure are repeated, and then new ones")
     equal([log.read_text() for log in root.glob("run/qualify/*/sim-links.failures")], ["3 passed, 0 failed, 1 skipped\n"])
 
     (root / "mutants-does").write_text("touch broker/c")
