@@ -43,7 +43,8 @@ def _read_cycle(history, writer):
 
 def find_anomalies(history, log):
     """Examples of each kind that occurs. `history` has each client's transactions in their order, and its polls continue each other from
-    the beginning of the topic. `log` is what a consumer reads after all transactions have ended. Kafka allows cycles of writes (G0)."""
+    the beginning of the topic to its end. `log` is what a consumer reads after all transactions have ended.
+    Kafka allows cycles of writes (G0)."""
     writer = {value: index for index, transaction in enumerate(history) for *_, value in transaction.sends}
     sends = [(transaction.client, record) for transaction in history for record in transaction.sends if record[1] is not None]
     polls = [(transaction.client, record) for transaction in history for record in transaction.polls]
@@ -64,5 +65,7 @@ def find_anomalies(history, log):
         "nonmonotonic polls": _backwards(polled),
         "skipping polls": [(key, offset) for key, seen in polled.items()
                            for offset in set(logged[None, key[1]]) - set(seen) if offset < seen[-1]],
+        "stalled consumers": [(client, partition) for client in {client for client, _ in polls} for (_, partition), kept in logged.items()
+                              if max(polled.get((client, partition), [-1])) < max(kept, default=-1)],
     }
     return {kind: examples[:5] for kind, examples in found.items() if examples}

@@ -17,18 +17,20 @@ def read(*records):
 
 CASES = {
     None: ([wrote(A, (1, 1, "d")), wrote(C, B, client="other", outcome="unknown"), wrote((0, 5, "e"), (0, None, "f"), outcome="aborted"),
-            wrote((1, 7, "g"), outcome="unknown"), read(A), read(C, B)], [A, B, C, (1, 1, "d")]),
+            wrote((1, 7, "g"), outcome="unknown"), read(A), read(C, B, (1, 1, "d"))], [A, B, C, (1, 1, "d")]),
     "inconsistent offsets": ([wrote(A), wrote((0, 0, "x"), client="other", outcome="aborted")], [A]),
     "duplicates": ([wrote(A)], [A, (0, 1, "a")]),
     "values that nobody sent": ([], [A]),
     "lost writes": ([wrote(A), wrote(B)], [B]),
     "reads that vanished": ([wrote(A, outcome="unknown"), read(A)], []),
     "aborted reads (G1a)": ([wrote(A, outcome="aborted")], [A]),
-    "cycles of reads (G1c)": ([wrote(A, polls=[C]), wrote(C, client="other", polls=[A])], [A, C]),
+    "cycles of reads (G1c)": ([wrote(A, polls=[C]), wrote(C, client="other", polls=[A]),
+                               wrote(polls=[A]), wrote(client="other", polls=[C])], [A, C]),
     "torn transactions": ([wrote(A, C, outcome="unknown")], [A]),
     "nonmonotonic sends": ([wrote(B), wrote(A)], [A, B]),
     "nonmonotonic polls": ([wrote(A, B), read(A, B), read(B)], [A, B]),
     "skipping polls": ([wrote(A, B), read(B)], [A, B]),
+    "stalled consumers": ([wrote(A, B, C), read(A, B)], [A, B, C]),
 }
 
 

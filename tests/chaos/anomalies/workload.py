@@ -58,6 +58,8 @@ class Librdkafka:
                 self.ended.add(message.partition())
             elif message.error() is None:
                 records.append((message.partition(), message.offset(), message.value().decode()))
+            else:
+                print(f"{self.name} cannot poll: {message.error()}", flush=True)
         return records
 
     def end(self, commit):
@@ -130,8 +132,16 @@ def transact(client, partitions, rng, stopping):
             print(f"{client.name}: {refusal}", flush=True)
             restart(client)
     restart(client)
-    client.close()
     return history
+
+
+def catch_up(client, history, log, deadline):
+    """The client's last polls. A new consumer would not show that the faults have left this one stalled."""
+    last, missing = Transaction(client.name), len(log) - sum(len(transaction.polls) for transaction in history)
+    while len(last.polls) < missing and time.monotonic() < deadline:
+        last.polls += client.poll()
+    client.close()
+    return last
 
 
 def main(brokers, topic, partitions, seed):
@@ -145,10 +155,12 @@ def main(brokers, topic, partitions, seed):
         log += reader.poll()
     reader.close()
     history = list(itertools.chain(*histories))
-    print(*history, sep="\n")
+    deadline = time.monotonic() + 4 * SECONDS
+    last_polls = [catch_up(client, own, log, deadline) for client, own in zip(clients, histories, strict=True)]
+    print(*history, *last_polls, sep="\n")
     idle = [client.name for client, own in zip(clients, histories, strict=True)
             if not any(done.outcome == "committed" and done.sends and done.polls for done in own)]
-    wrong = find_anomalies(history, log) | ({"clients that did no work": idle} if idle else {})
+    wrong = find_anomalies(history + last_polls, log) | ({"clients that did no work": idle} if idle else {})
     print(wrong or ", ".join(f"{count} {outcome}" for outcome, count in collections.Counter(done.outcome for done in history).items()))
     return 1 if wrong else 0
 
