@@ -17,9 +17,9 @@ from tests.vm.image import machine_image
 
 PREVIOUS_RELEASE = "17b6a54b"
 SUITES = {
-    "services": [services.a_disk_is_added_lost_and_repaired, services.logs_credentials_and_removal_work_as_described,
+    "services": [services.a_disk_is_added_repaired_and_replaced, services.logs_credentials_and_removal_work_as_described,
                  services.the_previous_release_is_upgraded],
-    "runbooks": [services.the_production_checklist_works_as_written],
+    "runbooks": [services.the_runbooks_work_as_written],
     "container": [container.the_image_serves_and_keeps_its_data],
     "kubernetes": [chart.the_chart_is_upgraded_and_loses_pods_under_load],
     "power-cuts": [power_cuts.nothing_is_lost_on_ext4, power_cuts.nothing_is_lost_on_xfs, power_cuts.records_are_lost_without_syncs],
@@ -59,9 +59,17 @@ def main():
         parser.error(f"unknown suite {unknown.pop()}; see scripts/vm.sh --help")
     if "kubernetes" in options.suites and not shutil.which("micromamba"):
         parser.error("the suite kubernetes installs its programs from conda-forge; put micromamba on PATH, or name other suites")
+    if options.cuts < 1:
+        parser.error(f"--cuts is {options.cuts}; it must be at least 1")
+    for package in options.package, options.old_package:
+        if package and not package.is_file():
+            parser.error(f"the package {package} is not a file; leave out its option to build one")
+    known = [test for suite in options.suites for test in SUITES.get(suite, [])]
+    tests = [test for test in known if options.only in test.__name__]
+    if known and not tests:
+        parser.error(f"--only {options.only} matches no test; choose from {', '.join(test.__name__ for test in known)}")
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     options.package = options.package or build_package(ROOT)
-    tests = [test for suite in options.suites for test in SUITES.get(suite, []) if options.only in test.__name__]
     if {services.the_previous_release_is_upgraded, *SUITES["kubernetes"]} & set(tests):
         options.old_package = options.old_package or build_package(previous_release())
     image = machine_image(filter(None, [options.package, options.old_package]))

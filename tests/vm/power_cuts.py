@@ -4,7 +4,7 @@ import re
 import subprocess
 import time
 
-from tests.harness.report import check, equal, raises
+from tests.harness.report import check, raises
 from tests.vm.machine import Machine, free_port, in_background
 from tests.vm.services import SLOW_MACHINE
 from tests.vm.workload import TOPICS, LostRecords, Workload
@@ -71,7 +71,12 @@ class Trial:
     def cut_within(self, seconds):
         time.sleep(self.rng.uniform(0, seconds))
         self.machine.cut_power()
-        equal(re.findall("synod.*code=(?:killed|dumped).*", self.machine.console()), [], "crashes, which systemd's restarts would hide")
+        self.check_exits()
+
+    def check_exits(self):
+        console = self.machine.console()
+        if failure := re.search("synod.*code=(killed|dumped).*|synod-(coordinator|broker).*code=exited.*", console):
+            raise AssertionError(f"a failure that systemd's restart would hide:\n{console[:failure.end()][-2000:]}")
 
     def cut_under_load(self):
         self.machine.wait_for_console("Stored the restore point")
@@ -128,6 +133,7 @@ def run(image, options, file_system, cuts, sync="true"):
         print(f"{file_system}: replicas moved: {trial.moves}; further cuts during a recovery: {trial.interrupted_recoveries}", flush=True)
         trial.rebuild_from_backups()
         trial.workload.check(recent=cuts, restored=True)
+        trial.check_exits()
 
 
 def nothing_is_lost_on_ext4(image, options):

@@ -48,7 +48,7 @@ def broker_pid(machine):
     return machine.run("systemctl show --value --property MainPID synod-broker")
 
 
-def a_disk_is_added_lost_and_repaired(image, options):
+def a_disk_is_added_repaired_and_replaced(image, options):
     with Machine(image, disks=1) as machine:
         start(machine, options.package)
         machine.run(runbook.read_page("disks.md")["Add"][0])
@@ -84,11 +84,23 @@ def a_disk_is_added_lost_and_repaired(image, options):
         machine.reboot()
         check_data(machine, "first", "second")
 
+        machine.run(f"{LOCAL} broker disks 1 --empty /mnt/b/synod")
+        machine.run(r"sudo sed -n 's|^synod.member.\(.*\)=/mnt/b/synod$|synod.log.dirs.removed=\1|p' /mnt/b/synod/meta.properties"
+                    " | sudo tee -a /etc/synod/server.properties; sudo umount -l /mnt/b")
+        machine.wait_until("sudo wipefs --all /dev/vdb", "the broker has released the old disk")
+        machine.run(runbook.read_page("disks.md")["Replace"][0])
+        machine.run("sudo systemctl restart synod-broker")
+        machine.run(f"{LOCAL} broker disks 1 --empty /var/lib/synod/broker")
+        check("first" in machine.run("mountpoint /mnt/b; sudo ls /mnt/b/synod"), "the replicas have not moved to the new disk")
+        check_data(machine, "first", "second")
+
 
 def logs_credentials_and_removal_work_as_described(image, options):
     with Machine(image) as machine:
         start(machine, options.package)
-        machine.run("sudo logrotate --force /etc/logrotate.d/synod; sudo systemctl kill --signal KILL synod-broker")
+        machine.run("sudo logrotate --force /etc/logrotate.d/synod")
+        machine.wait_until("sudo ls /var/log/synod/{broker,coordinator}.log{,.1}", "both servers have reopened their logs")
+        machine.run("sudo systemctl kill --signal KILL synod-broker")
         machine.wait_until("sudo grep -q 'broker 1' /var/log/synod/broker.log", "systemd restarts the broker, which writes a new log")
         check_data(machine, "first")
 
@@ -140,7 +152,7 @@ class Fleet(runbook.Fleet, contextlib.ExitStack):
             machine.copy(package, package.name)
 
 
-def the_production_checklist_works_as_written(image, options):
+def the_runbooks_work_as_written(image, options):
     runbook.BLOCKS.update(runbook.read_page("security.md"))
     admin = "admin --timeout 120s"
     with Fleet(image, options.package) as fleet:
