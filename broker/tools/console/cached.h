@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/broker_connections.h"
 
 namespace synod::console::topics {
 

@@ -15,7 +15,7 @@
 namespace synod::console::topics {
 namespace {
 
-// The broker's limit. It is below that of a link's socket, because its answer says more than silence.
+// The broker's limit. It is below that of a connection's socket, because its answer says more than silence.
 constexpr int32_t kChangeTimeoutMs = 4000;
 
 absl::Status ChangeStatus(const kafka::Outcome& outcome) {
@@ -61,7 +61,7 @@ absl::StatusOr<Result> SendOnce(Cluster& cluster, const Metadata& metadata, int3
   const auto broker = metadata.brokers.find(id);
   if (broker == metadata.brokers.end())
     return absl::UnavailableError("the broker that must make this change is offline; check the brokers");
-  // Set by the link before it sends, or by the caller when it gives up.
+  // Set by the connection's thread before it sends, or by the caller when it gives up.
   const auto claimed = std::make_shared<std::atomic_flag>();
   const Query<Result> query = [claimed,
                                change = std::move(change)](KafkaConnection& connection) -> absl::StatusOr<Result> {
@@ -70,8 +70,9 @@ absl::StatusOr<Result> SendOnce(Cluster& cluster, const Metadata& metadata, int3
     if (claimed->test_and_set()) return absl::UnavailableError("the connection was lost");
     return change(connection);
   };
-  auto response =
-      cluster.fetch_links().Submit(broker->second.address, query).Take(std::chrono::milliseconds(kChangeTimeoutMs));
+  auto response = cluster.fetch_connections()
+                      .Submit(broker->second.address, query)
+                      .Take(std::chrono::milliseconds(kChangeTimeoutMs));
   if (response.ok()) return response;
   const std::string text = absl::StrCat("broker ", id, ": ", response.status().message());
   return claimed->test_and_set() ? absl::DeadlineExceededError(text) : absl::UnavailableError(text);
@@ -92,14 +93,14 @@ absl::StatusOr<kafka::Transaction> FindTransaction(Cluster& cluster, const Metad
   };
   if (!metadata.brokers.contains(metadata.controller)) return absl::UnavailableError("the cluster has no controller");
   SYNOD_ASSIGN_OR_RETURN(const kafka::Coordinator coordinator,
-                         cluster.links().Submit(metadata.brokers.at(metadata.controller).address, find).Take());
+                         cluster.connections().Submit(metadata.brokers.at(metadata.controller).address, find).Take());
   if (!metadata.brokers.contains(coordinator.id))
     return absl::UnavailableError("the transaction's coordinator is not available; check the brokers and the ACLs");
   const Query<kafka::Transactions> describe = [id, coordinator](auto& to) {
     return kafka::DescribeTransactions(to, coordinator.id, {id});
   };
   SYNOD_ASSIGN_OR_RETURN(kafka::Transactions found,
-                         cluster.links().Submit(metadata.brokers.at(coordinator.id).address, describe).Take());
+                         cluster.connections().Submit(metadata.brokers.at(coordinator.id).address, describe).Take());
   if (const absl::Status status = ChangeStatus({found.error_code}); !status.ok())
     return absl::IsDeadlineExceeded(status) ? absl::UnavailableError(status.message()) : status;
   if (found.transactions.empty()) return absl::NotFoundError("transactional ID " + Printable(id) + " does not exist");
@@ -115,7 +116,8 @@ absl::Status CheckRemovals(Cluster& cluster, const Metadata& metadata, int32_t i
   const Query<kafka::DescribedSettings> describe = [type, name](auto& to) {
     return kafka::DescribeSettings(to, type, name);
   };
-  SYNOD_ASSIGN_OR_RETURN(const auto known, cluster.links().Submit(metadata.brokers.at(id).address, describe).Take());
+  SYNOD_ASSIGN_OR_RETURN(const auto known,
+                         cluster.connections().Submit(metadata.brokers.at(id).address, describe).Take());
   for (const auto& [key, value] : changes) {
     if (!value && known.outcome.error_code == 0 && !known.settings.contains(key))
       return absl::InvalidArgumentError("cannot remove " + Printable(key) + ": no such config is set; check the name");

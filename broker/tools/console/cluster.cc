@@ -36,7 +36,10 @@ absl::StatusOr<std::vector<TopicPartition>> ChosenPartitions(const std::string& 
 }
 
 Cluster::Cluster(Registry registry, std::shared_ptr<const kafka::KafkaSecurity> security)
-    : registry_(std::move(registry)), security_(std::move(security)), links_(security_), fetch_links_(security_) {}
+    : registry_(std::move(registry)),
+      security_(std::move(security)),
+      connections_(security_),
+      fetch_connections_(security_) {}
 
 Shared<Metadata> Cluster::GetMetadata(std::chrono::milliseconds max_age) {
   return metadata_.Get([this] { return LoadMetadata(); }, max_age);
@@ -65,7 +68,7 @@ absl::StatusOr<Metadata> Cluster::AskAnyBroker(std::vector<std::string> addresse
   const Time last_turn = next_turn + kBrokerWait;
   for (auto next = addresses.begin();;) {
     if (next != addresses.end() && Now() < last_turn && (asked.empty() || Now() >= next_turn)) {
-      asked.push_back(links_.Submit<Metadata>(*next++, topics::GetMetadata));
+      asked.push_back(connections_.Submit<Metadata>(*next++, topics::GetMetadata));
       next_turn = Now() + kHeadStart;
     }
     if (asked.empty()) return absl::UnavailableError(absl::StrCat("no broker responds (", problem, ")"));
@@ -101,7 +104,7 @@ std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata, std::ch
   const auto load = [&] {
     const Query<kafka::LogDirUsage> query = [](KafkaConnection& broker) { return kafka::DescribeLogDirs(broker); };
     std::map<int32_t, Pending<kafka::LogDirUsage>> asked;
-    for (const auto& [id, broker] : metadata.brokers) asked.emplace(id, links_.Submit(broker.address, query));
+    for (const auto& [id, broker] : metadata.brokers) asked.emplace(id, connections_.Submit(broker.address, query));
     Sizes sizes;
     for (auto& [id, pending] : asked) {
       absl::StatusOr<kafka::LogDirUsage> usage = pending.Take();
@@ -140,7 +143,7 @@ std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name,
       const Query<kafka::DescribedSettings> query = [name](auto& to) {
         return kafka::DescribeSettings(to, kafka::ConfigResource::kTopic, name);
       };
-      absl::StatusOr<kafka::DescribedSettings> settings = links_.Submit(broker.address, query).Take();
+      absl::StatusOr<kafka::DescribedSettings> settings = connections_.Submit(broker.address, query).Take();
       if (settings.ok()) details.settings.swap(settings->settings);
       if (settings.ok() || Now() >= last_turn) break;
     }
@@ -155,7 +158,7 @@ ListedOffsets Cluster::OffsetsAt(const Metadata& metadata, const std::vector<Top
   by_leader.erase("");
   std::list<Pending<ListedOffsets>> asked;
   for (auto& entry : by_leader) {
-    asked.push_back(links_.Submit<ListedOffsets>(
+    asked.push_back(connections_.Submit<ListedOffsets>(
         entry.first, [led = std::move(entry.second), time, isolation](KafkaConnection& leader) {
           return kafka::ListOffsets(leader, led, time, isolation);
         }));
@@ -166,13 +169,13 @@ ListedOffsets Cluster::OffsetsAt(const Metadata& metadata, const std::vector<Top
 }
 
 void Cluster::CloseIdle() {
-  links_.CloseIdle();
-  fetch_links_.CloseIdle();
+  connections_.CloseIdle();
+  fetch_connections_.CloseIdle();
 }
 
 void Cluster::Stop() {
-  links_.Stop();
-  fetch_links_.Stop();
+  connections_.Stop();
+  fetch_connections_.Stop();
 }
 
 }  // namespace synod::console::topics

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/broker_connections.h"
 #include "broker/tools/console/cached.h"
 #include "broker/tools/console/registry.h"
 #include "broker/tools/console/requests.h"
@@ -59,9 +59,9 @@ class Cluster {
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
                           Isolation isolation = Isolation::kReadUncommitted);
 
-  BrokerLinks& links() { return links_; }
+  BrokerConnections& connections() { return connections_; }
   // Fetches and changes have their own connections, so that they do not delay the other requests.
-  BrokerLinks& fetch_links() { return fetch_links_; }
+  BrokerConnections& fetch_connections() { return fetch_connections_; }
   void CloseIdle();
   void Stop();
 
@@ -71,7 +71,7 @@ class Cluster {
 
   const Registry registry_;
   const std::shared_ptr<const kafka::KafkaSecurity> security_;
-  BrokerLinks links_, fetch_links_;
+  BrokerConnections connections_, fetch_connections_;
   Cached<Metadata> metadata_;
   std::string last_responder_;  // used only while metadata_ loads
   Cached<Sizes> sizes_;

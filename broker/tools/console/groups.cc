@@ -117,7 +117,7 @@ Shared<Groups::Listing> Groups::List(const Metadata& metadata, std::chrono::mill
   const auto load = [&] {
     std::map<int32_t, Pending<kafka::ListedGroups>> asked;
     for (const auto& [id, broker] : metadata.brokers)
-      asked.emplace(id, cluster_.links().Submit<kafka::ListedGroups>(broker.address, kafka::ListGroups));
+      asked.emplace(id, cluster_.connections().Submit<kafka::ListedGroups>(broker.address, kafka::ListGroups));
     Listing listing;
     for (auto& [id, pending] : asked) {
       absl::StatusOr<kafka::ListedGroups> groups = pending.Take();
@@ -166,7 +166,7 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries(const std::string& only_top
   const Time deadline = Now() + kBrokerWait * 3 / 4;
   std::list<Pending<GroupSummaryMap>> asked;
   for (auto& entry : by_address) {
-    asked.push_back(cluster_.links().Submit<GroupSummaryMap>(
+    asked.push_back(cluster_.connections().Submit<GroupSummaryMap>(
         entry.first,
         [names = std::move(entry.second), metadata, logs, only_topic, deadline](KafkaConnection& coordinator) {
           return Summarize(coordinator, names, *metadata, *logs, only_topic, deadline);
@@ -213,7 +213,7 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   kafka::ListedGroup listed;
   SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name, &listed));
   const Query<GroupDetails> query = [name](KafkaConnection& broker) { return DescribeOne(broker, name); };
-  auto details = cluster_.links().Submit(metadata->brokers.at(coordinator).address, query).Take();
+  auto details = cluster_.connections().Submit(metadata->brokers.at(coordinator).address, query).Take();
   if (!details.ok()) {
     return absl::UnavailableError(absl::StrCat("broker ", coordinator, " did not describe the group (",
                                                details.status().message(), "); try again"));

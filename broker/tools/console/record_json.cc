@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/tools/client/record_filter.h"
-#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/broker_connections.h"
 #include "coordinator/base/utf8.h"
 
 namespace synod::console::topics {

@@ -221,7 +221,7 @@ RecordPage ReadRecords(Cluster& cluster, const Metadata& metadata, const RecordQ
       if (search && Now() >= deadline) break;
       entry.second.selection = selection.Fork();
       const Time start = Now();
-      Pending<Round> pending = cluster.fetch_links().Submit<Round>(
+      Pending<Round> pending = cluster.fetch_connections().Submit<Round>(
           entry.first, [shared_query, round = entry.second](KafkaConnection& leader) {
             return RunRound(leader, *shared_query, round);
           });

@@ -160,7 +160,7 @@ absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicParti
                                 }));
     return first;
   };
-  absl::StatusOr<std::string> batch = cluster.fetch_links().Submit(leader, query).Take();
+  absl::StatusOr<std::string> batch = cluster.fetch_connections().Submit(leader, query).Take();
   if (!batch.ok())
     return absl::Status(batch.status().code(), absl::StrCat("cannot read ", name, ": ", batch.status().message()));
   StoredField stored;

@@ -20,7 +20,7 @@ absl::StatusOr<Result> AskBroker(Cluster& cluster, std::optional<int32_t> id, Qu
   const auto asked = id ? metadata->brokers.find(*id) : metadata->brokers.begin();
   if (asked == metadata->brokers.end())
     return absl::NotFoundError(id ? absl::StrCat("broker ", *id, " is not online") : "no broker is online");
-  SYNOD_ASSIGN_OR_RETURN(Result result, cluster.links().Submit(asked->second.address, std::move(query)).Take());
+  SYNOD_ASSIGN_OR_RETURN(Result result, cluster.connections().Submit(asked->second.address, std::move(query)).Take());
   const auto error = static_cast<broker::ErrorCode>(result.outcome.error_code);
   if (error == broker::ErrorCode::kNone || error == tolerated) return result;
   if (error == broker::ErrorCode::kClusterAuthorizationFailed)

@@ -229,8 +229,8 @@ absl::StatusOr<Json> TransactionsView(Cluster& cluster) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
   std::list<Pending<kafka::Transactions>> asked;
   for (const auto& entry : metadata->brokers) {
-    asked.push_back(
-        cluster.links().Submit<kafka::Transactions>(entry.second.address, [id = entry.first](KafkaConnection& broker) {
+    asked.push_back(cluster.connections().Submit<kafka::Transactions>(
+        entry.second.address, [id = entry.first](KafkaConnection& broker) {
           return kafka::ListTransactions(broker, id, /*unfinished_only=*/true, kMaxPerBroker);
         }));
   }

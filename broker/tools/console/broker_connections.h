@@ -22,7 +22,7 @@ inline Time Now() { return std::chrono::steady_clock::now(); }
 // How long a caller waits for one broker.
 inline constexpr std::chrono::milliseconds kBrokerWait{2500};
 
-// Runs on a link's thread, perhaps twice, and perhaps after the caller has given up: it must own what it uses.
+// Runs on a worker's thread, perhaps twice, and perhaps after the caller has given up: it must own what it uses.
 // Unavailable and ResourceExhausted close the connection.
 template <typename T>
 using Query = std::function<absl::StatusOr<T>(kafka::KafkaConnection&)>;
@@ -52,10 +52,10 @@ class Pending {
 };
 
 // At most one connection to each address, opened on first use. Thread-safe.
-class BrokerLinks {
+class BrokerConnections {
  public:
-  explicit BrokerLinks(std::shared_ptr<const kafka::KafkaSecurity> security);
-  ~BrokerLinks();
+  explicit BrokerConnections(std::shared_ptr<const kafka::KafkaSecurity> security);
+  ~BrokerConnections();
 
   // The deadline is kBrokerWait, but much shorter while the broker is known not to respond.
   template <typename T>
@@ -76,7 +76,7 @@ class BrokerLinks {
     return {address, std::move(result), Enqueue(address, std::move(job))};
   }
 
-  // Releases the links that have not been used for a minute.
+  // Closes the connections that have not been used for a minute.
   void CloseIdle();
   // Makes the running and all later queries fail.
   void Stop();
@@ -87,7 +87,7 @@ class BrokerLinks {
     std::function<void(const absl::Status&)> finish;  // called exactly once
     Time deadline;
   };
-  class Link;
+  class Worker;
 
   // Returns the deadline.
   Time Enqueue(const std::string& address, Job job);
@@ -95,7 +95,7 @@ class BrokerLinks {
   const std::shared_ptr<const kafka::KafkaSecurity> security_;
   std::mutex mutex_;
   bool stopped_ = false;
-  std::map<std::string, std::unique_ptr<Link>> links_;
+  std::map<std::string, std::unique_ptr<Worker>> workers_;
 };
 
 }  // namespace synod::console::topics

@@ -1,4 +1,4 @@
-#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/broker_connections.h"
 
 #include <sys/socket.h>
 
@@ -15,23 +15,23 @@
 namespace synod::console::topics {
 namespace {
 
-constexpr size_t kMaxLinks = 128;
+constexpr size_t kMaxWorkers = 128;
 constexpr size_t kMaxQueuedJobs = 64;
 constexpr absl::Duration kSocketTimeout = absl::Seconds(5);
 constexpr std::chrono::milliseconds kSilentBrokerWait{100};
-constexpr std::chrono::minutes kLinkIdleTime{1};
+constexpr std::chrono::minutes kWorkerIdleTime{1};
 
 absl::Status Stopping() { return absl::UnavailableError("the server is stopping"); }
 
 }  // namespace
 
-class BrokerLinks::Link {
+class BrokerConnections::Worker {
  public:
-  Link(std::string address, const kafka::KafkaSecurity& security, const std::array<int, 2>& cancel)
+  Worker(std::string address, const kafka::KafkaSecurity& security, const std::array<int, 2>& cancel)
       : address_(std::move(address)), security_(security), cancel_(cancel[0]), cancel_peer_(cancel[1]), thread_([this] {
           Work();
         }) {}
-  ~Link() {
+  ~Worker() {
     Stop();
     thread_.join();
   }
@@ -53,7 +53,7 @@ class BrokerLinks::Link {
 
   bool IsIdle() {
     const std::lock_guard lock(mutex_);
-    return !running_ && Now() - used_ > kLinkIdleTime;
+    return !running_ && Now() - used_ > kWorkerIdleTime;
   }
 
   void Stop() {
@@ -106,7 +106,7 @@ class BrokerLinks::Link {
   const std::string address_;
   const kafka::KafkaSecurity& security_;
   const client::Descriptor cancel_, cancel_peer_;
-  std::unique_ptr<kafka::KafkaConnection> connection_;  // used by the link's thread only
+  std::unique_ptr<kafka::KafkaConnection> connection_;  // used by the worker's thread only
 
   std::mutex mutex_;
   std::condition_variable wake_;
@@ -119,30 +119,31 @@ class BrokerLinks::Link {
   std::thread thread_;
 };
 
-BrokerLinks::BrokerLinks(std::shared_ptr<const kafka::KafkaSecurity> security) : security_(std::move(security)) {}
-BrokerLinks::~BrokerLinks() { Stop(); }
+BrokerConnections::BrokerConnections(std::shared_ptr<const kafka::KafkaSecurity> security)
+    : security_(std::move(security)) {}
+BrokerConnections::~BrokerConnections() { Stop(); }
 
-Time BrokerLinks::Enqueue(const std::string& address, Job job) {
+Time BrokerConnections::Enqueue(const std::string& address, Job job) {
   const std::lock_guard lock(mutex_);
   std::array<int, 2> cancel{};
-  if (!stopped_ && !links_.contains(address) && links_.size() < kMaxLinks &&
+  if (!stopped_ && !workers_.contains(address) && workers_.size() < kMaxWorkers &&
       socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, cancel.data()) == 0)
-    links_[address] = std::make_unique<Link>(address, *security_, cancel);
-  if (const auto link = links_.find(address); !stopped_ && link != links_.end())
-    return link->second->Enqueue(std::move(job));
+    workers_[address] = std::make_unique<Worker>(address, *security_, cancel);
+  if (const auto worker = workers_.find(address); !stopped_ && worker != workers_.end())
+    return worker->second->Enqueue(std::move(job));
   job.finish(stopped_ ? Stopping() : absl::UnavailableError("the console cannot open another connection"));
   return Now();
 }
 
-void BrokerLinks::CloseIdle() {
+void BrokerConnections::CloseIdle() {
   const std::lock_guard lock(mutex_);
-  std::erase_if(links_, [](const auto& entry) { return entry.second->IsIdle(); });
+  std::erase_if(workers_, [](const auto& entry) { return entry.second->IsIdle(); });
 }
 
-void BrokerLinks::Stop() {
+void BrokerConnections::Stop() {
   const std::lock_guard lock(mutex_);
   stopped_ = true;
-  for (const auto& [address, link] : links_) link->Stop();
+  for (const auto& [address, worker] : workers_) worker->Stop();
 }
 
 }  // namespace synod::console::topics

@@ -1,5 +1,5 @@
 // The connections to the brokers, used from several threads.
-#include "broker/tools/console/broker_links.h"
+#include "broker/tools/console/broker_connections.h"
 
 #include <gtest/gtest.h>
 
@@ -13,21 +13,23 @@
 namespace synod::console::topics {
 namespace {
 
-class BrokerLinksTest : public ::testing::Test {
+class BrokerConnectionsTest : public ::testing::Test {
  protected:
-  Pending<Metadata> Ask(const FakeBroker& broker) { return links_.Submit<Metadata>(broker.address(), GetMetadata); }
+  Pending<Metadata> Ask(const FakeBroker& broker) {
+    return connections_.Submit<Metadata>(broker.address(), GetMetadata);
+  }
 
   std::array<FakeBroker, 2> brokers_;
-  BrokerLinks links_{std::make_shared<kafka::KafkaSecurity>()};
+  BrokerConnections connections_{std::make_shared<kafka::KafkaSecurity>()};
 };
 
-TEST_F(BrokerLinksTest, ThreadsShareOneConnectionToEachBroker) {
+TEST_F(BrokerConnectionsTest, ThreadsShareOneConnectionToEachBroker) {
   testing::OnThreads(4, [this](int thread) {
     for (int i = 0; i < 10; ++i) {
       const absl::StatusOr<Metadata> metadata = Ask(brokers_.at((thread + i) % 2)).Take();
       ASSERT_TRUE(metadata.ok()) << metadata.status();
       EXPECT_TRUE(metadata->topics.contains("orders"));
-      links_.CloseIdle();
+      connections_.CloseIdle();
     }
   });
   for (const FakeBroker& broker : brokers_) {
@@ -36,7 +38,7 @@ TEST_F(BrokerLinksTest, ThreadsShareOneConnectionToEachBroker) {
   }
 }
 
-TEST_F(BrokerLinksTest, AFrozenBrokerDoesNotHoldUpAnother) {
+TEST_F(BrokerConnectionsTest, AFrozenBrokerDoesNotHoldUpAnother) {
   brokers_[0].Freeze();
   const Pending<Metadata> unanswered = Ask(brokers_[0]);
   ASSERT_TRUE(brokers_[0].AwaitRequests(1));
@@ -44,12 +46,12 @@ TEST_F(BrokerLinksTest, AFrozenBrokerDoesNotHoldUpAnother) {
 }
 
 // A query that was left to its deadline would say "no response in time".
-TEST_F(BrokerLinksTest, StopEndsTheRunningTheQueuedAndLaterQueries) {
+TEST_F(BrokerConnectionsTest, StopEndsTheRunningTheQueuedAndLaterQueries) {
   brokers_[0].Freeze();
   std::array<Pending<Metadata>, 3> waiting = {Ask(brokers_[0]), Ask(brokers_[0]), Ask(brokers_[0])};
   ASSERT_TRUE(brokers_[0].AwaitRequests(1));
   testing::OnThreads(4, [&](int thread) {
-    if (thread == 3) return links_.Stop();
+    if (thread == 3) return connections_.Stop();
     EXPECT_EQ(waiting.at(thread).Take().status(),
               absl::UnavailableError(thread == 0 ? "no valid response" : "the server is stopping"));
   });
