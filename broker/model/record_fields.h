@@ -52,8 +52,16 @@ class FieldCursor {
     if (left() >= 2) {
       const auto first = static_cast<uint8_t>(at_[0]);
       const auto second = static_cast<uint8_t>(at_[1]);
-      if (first < 0x80) return *value = first, ++at_, true;
-      if (second < 0x80) return *value = (first & 0x7fu) | (uint64_t{second} << 7), at_ += 2, true;
+      if (first < 0x80) {
+        *value = first;
+        ++at_;
+        return true;
+      }
+      if (second < 0x80) {
+        *value = (first & 0x7fu) | (uint64_t{second} << 7);
+        at_ += 2;
+        return true;
+      }
     }
     for (int i = 0; i < max_bytes && at_ != end_; ++i) {
       const auto byte = static_cast<uint8_t>(*at_++);

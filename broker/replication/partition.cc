@@ -6,7 +6,7 @@
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/log_damage.h"
-#include "broker/replication/tail_copy.h"
+#include "broker/replication/quarantine/tail_copy.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"

@@ -24,8 +24,8 @@
 #include "broker/model/receive_buffer.h"
 #include "broker/model/transaction_marker.h"
 #include "broker/protocol/messages.h"
+#include "broker/replication/directories/log_directory.h"
 #include "broker/replication/leadership.h"
-#include "broker/replication/log_directory.h"
 #include "coordinator/base/clock.h"
 
 namespace synod::broker::replication {

@@ -23,7 +23,10 @@ Partition* ReplicaOpener::Open(const TopicPartition& name, const TopicId& topic_
   LogDirectory* const directory = Locate(name, topic_id);
   if (directory == nullptr) return nullptr;
   const absl::StatusOr<Found> found = FindDirectory(directory, name, topic_id);
-  if (!found.ok()) return OnNotOpened(directory, name, found.status()), nullptr;
+  if (!found.ok()) {
+    OnNotOpened(directory, name, found.status());
+    return nullptr;
+  }
   if (*found == Found::kNotYet) return nullptr;
   // A log that moves to quarantine is not closed cleanly.
   const bool clean = directory->contents()->clean && *found != Found::kRestored;
@@ -51,13 +54,19 @@ std::shared_ptr<Partition> ReplicaOpener::Close(const TopicPartition& name) {
 }
 
 LogDirectory* ReplicaOpener::Locate(const TopicPartition& name, const TopicId& topic_id) {
-  if (parts_.offline->LastClosed(name, topic_id).broken) return parts_.offline->Add(name, topic_id), nullptr;
+  if (parts_.offline->LastClosed(name, topic_id).broken) {
+    parts_.offline->Add(name, topic_id);
+    return nullptr;
+  }
   const auto& counts = first_partition_counts_;
   const bool is_new = counts.has_value() && (!counts->contains(topic_id) || name.partition >= counts->at(topic_id)) &&
                       parts_.image->trusted(name) &&
                       parts_.directories->journal().Latest({topic_id, name.partition}).epoch == kNoEpoch;
   const absl::StatusOr<LogDirectory*> directory = parts_.directories->Locate(name, topic_id, is_new);
-  if (!directory.ok()) return postponed_.insert(name), nullptr;
+  if (!directory.ok()) {
+    postponed_.insert(name);
+    return nullptr;
+  }
   if (*directory == nullptr) {
     postponed_.erase(name);
     parts_.offline->Add(name, topic_id);
@@ -110,7 +119,10 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   absl::StatusOr<std::unique_ptr<log::PartitionLog>> log =
       log::PartitionLog::Open(directory->log_files(), directory->PathOf(name), topic_id, settings, clean,
                               parts_.surroundings->clock->WallMillis());
-  if (!log.ok()) return OnNotOpened(directory, name, log.status()), nullptr;
+  if (!log.ok()) {
+    OnNotOpened(directory, name, log.status());
+    return nullptr;
+  }
   postponed_.erase(name);
   const auto mark = directory->contents()->high_watermarks.extract({topic_id, name.partition});
   const OfflineReplicas::Closed closed = parts_.offline->LastClosed(name, topic_id);

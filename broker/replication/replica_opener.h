@@ -12,15 +12,15 @@
 #include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/ids.h"
-#include "broker/replication/directory_moves.h"
+#include "broker/replication/directories/directory_moves.h"
+#include "broker/replication/directories/log_directories.h"
+#include "broker/replication/directories/lost_replicas.h"
+#include "broker/replication/directories/offline_replicas.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
-#include "broker/replication/log_directories.h"
-#include "broker/replication/lost_replicas.h"
-#include "broker/replication/offline_replicas.h"
 #include "broker/replication/partition.h"
-#include "broker/replication/replica_remover.h"
+#include "broker/replication/quarantine/replica_remover.h"
 
 namespace synod::broker::replication {
 

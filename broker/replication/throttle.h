@@ -29,7 +29,10 @@ class Throttle {
   // Whether what `follower` copies of `partition` is limited on this side: a rate is set, the topic lists this broker's
   // replica, and `follower` is not in sync.
   bool Limits(const TopicPartition& partition, BrokerId follower);
-  bool HasRate() { return Refresh(), rate_.has_value(); }
+  bool HasRate() {
+    Refresh();
+    return rate_.has_value();
+  }
   // How many bytes may be copied now. 0: ask again after Delay().
   size_t Allowance();
   // Short enough that a change of the settings or of an in-sync set takes effect soon.

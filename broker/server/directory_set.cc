@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "broker/log/downgrade_guard.h"
 #include "broker/log/log_files.h"
-#include "broker/replication/quarantine.h"
+#include "broker/replication/quarantine/quarantine.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"

@@ -10,7 +10,7 @@
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
-#include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/cli/placement/reassignment_commands.h"
 #include "broker/tools/cli/stored_cluster.h"
 #include "broker/tools/client/cluster_health.h"
 #include "coordinator/cli/format.h"

@@ -14,7 +14,7 @@
 #include "broker/tools/cli/kafka_acl_commands.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/queries.h"
-#include "broker/tools/cli/reassignment_commands.h"
+#include "broker/tools/cli/placement/reassignment_commands.h"
 #include "broker/tools/cli/setting_text.h"
 #include "broker/tools/cli/undelete_command.h"
 #include "broker/tools/client/topics.h"

@@ -43,7 +43,10 @@ class TopicRestore {
     for (const RestoredTopic& topic : plan_.topics) {
       if (!topic.resumed) SYNOD_RETURN_IF_ERROR(CreateRestoredTopic(brokers_, topic, /*validate_only=*/true));
     }
-    if (!o_.execute) return Say(env_, "plan", "Nothing was changed; add --execute to do this."), absl::OkStatus();
+    if (!o_.execute) {
+      Say(env_, "plan", "Nothing was changed; add --execute to do this.");
+      return absl::OkStatus();
+    }
     const absl::Status status = Execute();
     return {status.code(),
             absl::StrCat(

@@ -76,7 +76,10 @@ absl::Status CreateLink(LinkCommand& command) {
   if (!found.errors.empty() && (o.check || !o.force))
     return absl::FailedPreconditionError(
         "nothing was changed; correct the errors above, or create the link with --force");
-  if (o.check) return command.Say("done", "The link can be created. Nothing was changed."), absl::OkStatus();
+  if (o.check) {
+    command.Say("done", "The link can be created. Nothing was changed.");
+    return absl::OkStatus();
+  }
   SYNOD_RETURN_IF_ERROR(command.store.Create(link));
   command.Say("done",
               absl::StrCat("Created link ", o.name, ". Every broker needs ", o.name,

@@ -84,7 +84,10 @@ absl::Status DescribeLink(LinkCommand& command) {
     if (faults.find(line) == std::string::npos) faults += line;
   }
   std::ostream& out = command.env.io.out;
-  if (command.env.settings.json) return out << JsonText(json) << std::endl, absl::OkStatus();
+  if (command.env.settings.json) {
+    out << JsonText(json) << std::endl;
+    return absl::OkStatus();
+  }
   const cluster::Link& settings = link.link;
   out << "Source cluster: " << Printable(settings.source_cluster) << "\nTopics:         " << Printable(settings.topics)
       << (settings.ended ? " (no new ones, because the link was promoted)" : "")
@@ -158,11 +161,16 @@ absl::Status UnfenceLink(LinkCommand& command) {
           " is promoted, so both clusters would accept writes; add --force if its producers go back to the source");
     topics.push_back(name);
   }
-  if (topics.empty()) return command.Say("done", "The link has set no such fence."), absl::OkStatus();
+  if (topics.empty()) {
+    command.Say("done", "The link has set no such fence.");
+    return absl::OkStatus();
+  }
   SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), topics));
   SYNOD_RETURN_IF_ERROR(fence.Set(false));
-  SYNOD_RETURN_IF_ERROR(command.store.Change(
-      o.name, topics, [](StoredLink::Topic* topic, auto*) { return topic->fenced = false, absl::OkStatus(); }));
+  SYNOD_RETURN_IF_ERROR(command.store.Change(o.name, topics, [](StoredLink::Topic* topic, auto*) {
+    topic->fenced = false;
+    return absl::OkStatus();
+  }));
   command.Say("done", "Writable at the source again: " + SomeNames(topics) + ".");
   return absl::OkStatus();
 }

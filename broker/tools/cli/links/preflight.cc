@@ -158,10 +158,10 @@ class LinkPreflight {
       found_.warnings.push_back(absl::StrCat(left, link_.acls ? " ACLs on the cluster, users or tokens are not copied"
                                                               : " ACLs are not copied without --acls"));
     if (!link_.acls) return absl::OkStatus();
-    if (!ours.ok())
-      return found_.errors.push_back(
-                 absl::StrCat("--acls: cannot read this cluster's ACLs: ", ours.status().message())),
-             absl::OkStatus();
+    if (!ours.ok()) {
+      found_.errors.push_back(absl::StrCat("--acls: cannot read this cluster's ACLs: ", ours.status().message()));
+      return absl::OkStatus();
+    }
     const auto key = [](const KafkaAcl& acl) {
       return std::tuple(acl.type, acl.pattern, *acl.name, *acl.principal, *acl.host, acl.operation, acl.permission);
     };

@@ -93,7 +93,10 @@ class Promotion {
     if (topics_.empty())
       return o_.execute ? MakeWritable(command_, {}, {}) : absl::FailedPreconditionError("no topic is left to promote");
     SYNOD_RETURN_IF_ERROR(Plan());
-    if (!o_.execute) return command_.Say("plan", "Nothing was changed; add --execute to do this."), absl::OkStatus();
+    if (!o_.execute) {
+      command_.Say("plan", "Nothing was changed; add --execute to do this.");
+      return absl::OkStatus();
+    }
     SYNOD_RETURN_IF_ERROR(SetFence());
     if (const absl::Status equal = AwaitEquality(); !equal.ok()) {
       return {equal.code(), absl::StrCat(equal.message(), ". Nothing was promoted. Run the command again to go on",
@@ -179,8 +182,10 @@ class Promotion {
     if (!fence_) return absl::OkStatus();
     // A fence that somebody else has set is neither hidden from the copy nor removed later.
     SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> open, fence_->Unfenced());
-    SYNOD_RETURN_IF_ERROR(command_.store.Change(
-        o_.name, open, [](StoredLink::Topic* topic, auto*) { return topic->fenced = true, absl::OkStatus(); }));
+    SYNOD_RETURN_IF_ERROR(command_.store.Change(o_.name, open, [](StoredLink::Topic* topic, auto*) {
+      topic->fenced = true;
+      return absl::OkStatus();
+    }));
     SYNOD_RETURN_IF_ERROR(fence_->Set(true));
     command_.Say("step", "The source is fenced.");
     return absl::OkStatus();
@@ -378,8 +383,10 @@ absl::Status FailOverLink(LinkCommand& command) {
   command.Say("plan",
               "Records that were not copied are lost, and a transaction can be committed in one partition and aborted "
               "in another.");
-  if (!command.options.execute)
-    return command.Say("plan", "Nothing was changed; add --execute to do this."), absl::OkStatus();
+  if (!command.options.execute) {
+    command.Say("plan", "Nothing was changed; add --execute to do this.");
+    return absl::OkStatus();
+  }
   Offsets ends;
   for (const auto& [leader, led] : command.local->ByLeader(partitions))
     ends.merge(OffsetsFromLeaders(*command.local, led, kafka::kLatest).value_or(kafka::ListedOffsets()).offsets);

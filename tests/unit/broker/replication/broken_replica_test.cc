@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "tests/unit/broker/replication/two_directories.h"
+#include "tests/unit/broker/replication/directories/two_directories.h"
 
 namespace synod::broker::replication {
 namespace {

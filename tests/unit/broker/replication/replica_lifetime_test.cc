@@ -12,7 +12,7 @@
 #include "broker/log/log_files.h"
 #include "broker/log/recovery.h"
 #include "broker/log/wal/wal_replay.h"
-#include "broker/replication/quarantine.h"
+#include "broker/replication/quarantine/quarantine.h"
 #include "tests/support/replica_cluster.h"
 #include "tests/support/tombstone.h"
 

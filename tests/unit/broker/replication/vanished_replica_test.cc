@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/znode_codec.h"
-#include "tests/unit/broker/replication/two_directories.h"
+#include "tests/unit/broker/replication/directories/two_directories.h"
 
 namespace synod::broker::replication {
 namespace {

@@ -46,7 +46,10 @@ class StoresTest : public ::testing::Test {
 TEST_F(StoresTest, ADirectoryKeepsPrivateFilesAndNoEmptyFolders) {
   const std::unique_ptr<ObjectStore> store = *OpenStore(root_ + "/store", "", nullptr);
   std::vector<std::string> names;
-  const auto add = [&names](const std::string& name) { return names.push_back(name), absl::OkStatus(); };
+  const auto add = [&names](const std::string& name) {
+    names.push_back(name);
+    return absl::OkStatus();
+  };
   EXPECT_EQ(store->List("a/", add), absl::OkStatus());
   ASSERT_EQ(store->Put("a/b/c", "12345"), absl::OkStatus());
   EXPECT_EQ(store->List("a/", add), absl::OkStatus());
