@@ -1,5 +1,8 @@
 // A live migration under every fault of the simulator: competing tools mirror a changing source and finish, and then
 // the source's clients resume their sessions.
+//
+// The tools resend their batches and take the mirror over from each other. Whenever a server has a mirror position, its
+// znodes and sessions must equal the source's at that zxid (Z2). Writes after the finish get higher zxids (Z3).
 #include <gtest/gtest.h>
 #include <spdlog/spdlog.h>
 

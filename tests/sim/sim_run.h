@@ -1,5 +1,21 @@
 // One simulated life of an ensemble: clients work while faults strike; then the faults stop, and everything must come
 // right again. The options and results are also those of brokers/broker_run.h.
+//
+// A run checks:
+// - After every event: Raft's safety properties (consensus::Invariants).
+// - After every command (event_truth.h): all servers have the same state and events, every ephemeral znode has its
+//   session, and the command had the current owner generation and the next sequence number (S2, S4, S5).
+// - At every reply (sim_client.h): its position in the log is consistent with all earlier replies.
+// - At every notification: it is the next event after the cursor, and precedes any reply that shows it (W2, W3).
+//   Clients have a recursive watch, and six readers move Watch streams between servers (sim_follower.h).
+// - At every start (sim_server.h): truncated entries stay gone, and the voting position (D5) and the event window (W3)
+//   are intact. A crash alone never looks like corruption. A server survives a full disk while its reserve lasts.
+// - Every 200 events: queues are within their bounds, and no client believes in its session for longer than the leader
+//   does (S6, S7).
+// - Within 20 simulated seconds after the faults end (longer if the roster changes): every client completes a write and
+//   a linearizable read, every server of the roster is ready, and Raft's configuration equals the roster.
+// - Finally (sim_judge.h): the digests agree, queues are empty, the history is linearizable, sequential creates add up,
+//   and nothing expired early. Under ASan, all memory is freed.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,12 @@
 // Three brokers on the ensemble of a campaign, and the faults that hit them.
+//
+// Kinds whose names do not say what they do:
+// - broker-cut-off: a broker cannot reach the ensemble.
+// - broker-part: followers cannot fetch from one broker, or from any.
+// - broker-wipe-disk, broker-fill-disk, broker-flip-bits: on one broker per run, while the others have all its records.
+// - broker-old-disk: the same broker returns with a copy of its disk that is up to two seconds old.
+// - broker-move, broker-reassign: replicas move between two directories, or are removed and added again. Half of the
+//   time a broker is killed meanwhile.
 #pragma once
 
 #include <memory>

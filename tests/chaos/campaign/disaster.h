@@ -1,6 +1,15 @@
 // The closing phases of a campaign, in which the ensemble loses its majority and is founded anew. They end all sessions
 // and may lose acknowledged writes, so they run after the workloads were judged, with a writer and a judge of their
 // own.
+//
+// All servers are killed under a writer of sequential znodes. --recover then runs on the server with the most advanced
+// log, or --restore with a backup that was taken under load, and a bare majority joins with empty disks. The checks:
+// - Every acknowledged write is present, except, after a restore, those acknowledged after the backup began.
+// - Sequence numbers, zxids and session ids are above all earlier ones, including the lost ones (JudgeEras), and old
+//   ephemeral znodes are gone.
+// - The other servers, which return with their old data, never become ready, stay superseded after a restart in
+//   isolation, and join after --rejoin.
+// - With brokers, the campaign checks that no acknowledged record is lost, although leaders changed after the backup.
 #pragma once
 
 #include <atomic>

@@ -1,4 +1,13 @@
 // Who breaks things: draws faults from a seed, does them to an ensemble of real processes, and mends them.
+//
+// Kinds whose names do not say what they do:
+// - jump-clock: a wall clock is off by up to 29 hours.
+// - wipe-disk, fill-disk, flip-bits: on one coordinator per run. After up to four flipped bits it must repair the file,
+//   rejoin, or name the file and refuse to start; it is then wiped.
+// - add-server, remove-server, remove-leader, demote: `synod ensemble` changes the membership, often interrupted by a
+//   kill, pause or partition (operator_actions.h).
+// - backup: `synod backup` runs during another fault. It must leave a file that verifies, or none.
+// - renew-certificates: `synod certs --renew` replaces all certificates, and every coordinator must reload its own.
 #pragma once
 
 #include <cstdint>

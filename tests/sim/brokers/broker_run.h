@@ -1,5 +1,17 @@
 // One simulated life of a cluster: brokers on an ensemble, producers, consumer groups and an administrator, while
 // faults strike; then the faults stop, and everything must come right again.
+//
+// A run checks:
+// - After every task of a broker's loop: Node::CheckInvariants, and durability_checker.h, rejoin_checker.h and
+//   truncation_checker.h.
+// - At every transaction of the ensemble, and once the faults have ended: cluster_judge.h.
+// - At every response: a record that a consumer has read never changes (record_truth.h).
+// - Throughout: groups/checker.h and transactions/workload.h. No log directory goes offline without an injected fault.
+// - Within a simulated minute after the faults end: the group has consumed everything, every directory is online, every
+//   move has ended, and each replica is in exactly one directory.
+//
+// If the last copy of a partition is corrupt, the simulated operator removes it as docs/disks.md says, and the run gets
+// another minute. That must lose no acknowledged record either.
 #pragma once
 
 #include "tests/sim/sim_run.h"

@@ -1,5 +1,18 @@
 // Sees every transaction of the ensemble and compares it with what the brokers hold and what clients were told. In the
 // end it reads every log.
+//
+// At every transaction:
+// - A partition has one leader per epoch, and no epoch or producer id repeats, even after a restore (K13; see also
+//   tests/support/state_judge.h).
+// - A replica that joins the ISR has reached the high watermark (B3), and some member has all acknowledged records.
+// - No change of an assignment leaves the ISR without an assigned member (B21).
+// - Committed offsets never move backwards. memory_below.h also checks that a former group coordinator writes none
+//   (B8).
+//
+// After the faults end:
+// - All replicas are in sync and identical. Those of the compacted topic give the same table, without a deleted key.
+// - Every acknowledged record is present, in order, and exactly once if its producer is idempotent.
+// - A recreated topic has no old records.
 #pragma once
 
 #include <cstdint>

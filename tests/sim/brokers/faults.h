@@ -1,5 +1,14 @@
 // What strikes the brokers of a simulation: crashes, pauses, partitions, slow, full, damaged, outdated and lost disks,
 // a lack of descriptors, and whatever the ensemble below has in store.
+//
+// Each broker has one to three log directories. In three seeds of five they also meet these events:
+// - The troubles of sim_volume.h, or a single failed call. A closed directory may lose unsynced data before it returns.
+//   Nothing may be written to the path of an unmounted one.
+// - Replicas move between directories, sometimes throttled, and sometimes with a crash or an error at a random sync.
+// - A broker in maintenance gives up its leaderships for a while.
+//
+// A directory is replaced by an empty one only while other in-sync copies hold all acknowledged records. In a third of
+// the seeds, directories return as they were earlier (outdated_disks.h), whenever B26 promises that nothing is lost.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,12 @@
 // Follows the znodes of one group, and compares them with what its consumers were told (G1 to G6, G9).
+//
+// At each write and each reply:
+// - No partition has two holders (G1), and no instance id has two members (G5).
+// - A consumer knows only epochs and partitions that are stored as its own (G2), and no epoch falls (G3).
+// - A conversion between the protocols keeps each member's epoch and partitions (G9).
+//
+// The consumers (consumer.h) revoke late and commit with old epochs. They check that no commit succeeds for a lost
+// partition (G4), that no member is fenced (G6), and that none is assigned a topic that it may not describe (G8).
 #pragma once
 
 #include <cstdint>
