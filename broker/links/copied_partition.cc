@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::links {
 namespace {
 
@@ -210,6 +212,20 @@ void CopiedPartition::AddTo(cluster::LinkReport* report) {
   fault.partition = name_.partition;
   if (changed) context_.LogFault(fault);
   report->Add(std::move(fault));
+}
+
+void CopiedPartition::CheckInvariants() const {
+  cursor_.CheckInvariants();
+  SYNOD_CHECK(fetch_bytes_ > 0 && fetch_bytes_ <= kFetchBytes) << fetch_bytes_;
+  if (routed_) {
+    SYNOD_CHECK(leader_.broker > kNoBroker && leader_.epoch > kNoEpoch) << name_.ToString();
+    SYNOD_CHECK(!cursor_.state().stale) << name_.ToString() << " is stale and still copies (C4)";
+    SYNOD_CHECK(!idle_ || (cursor_.verified() && cursor_.step() == Cursor::Step::kFetch)) << name_.ToString();
+  }
+  if (replica() == nullptr) return;
+  const LocalLog log = local();
+  SYNOD_CHECK_LE(fetch_after_, log.end) << name_.ToString();
+  if (routed_) cursor_.CheckInvariants(log);
 }
 
 }  // namespace synod::broker::links

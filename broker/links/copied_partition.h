@@ -13,6 +13,8 @@
 namespace synod::broker::links {
 
 // Loop thread only; one for each leader epoch. It does nothing once the replica no longer leads for the link.
+// Invariants: while it has a source broker, it is not stale, its cursor matches the log (C1), and it is idle only if
+// verified. The next fetch waits for no offset beyond the log's end.
 class CopiedPartition {
  public:
   // Null: the last batch is not in memory yet. The pointers outlive the result.
@@ -60,6 +62,7 @@ class CopiedPartition {
             size_t response_bytes);
 
   void AddTo(cluster::LinkReport* report);
+  void CheckInvariants() const;
 
  private:
   static constexpr int32_t kFetchBytes = 2 << 20;

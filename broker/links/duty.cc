@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::links {
 
 const cluster::LinkedTopic* LinkContext::Following(const std::string& topic) const {
@@ -48,6 +50,14 @@ bool Duty::Failed(const absl::Status& status) {
 void Duty::AddTo(cluster::LinkReport* report) const {
   for (const cluster::LinkFault& fault : last_.faults) {
     if (was_unreachable_ || fault.reason != cluster::kLinkUnreachable) report->Add(fault);
+  }
+}
+
+void Duty::CheckInvariants() const {
+  SYNOD_CHECK(open_ > 0) << "no further round will begin";
+  for (const cluster::LinkReport* report : {&current_, &last_}) {
+    SYNOD_CHECK(!report->fault_counts.contains("")) << "a fault has no reason";
+    SYNOD_CHECK_LE(std::ssize(report->faults), report->CountFaults());
   }
 }
 

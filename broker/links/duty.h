@@ -31,12 +31,14 @@ struct LinkContext : handlers::AdminParts {
 };
 
 // Loop thread only. A round begins synod.link.sync.interval.ms after the last one has ended.
+// Invariants: a timer or a callback is always outstanding, so the rounds never stop. Every fault has a reason.
 class Duty {
  public:
   explicit Duty(const LinkContext* context);
   virtual ~Duty() = default;
   // The faults of the last round.
   virtual void AddTo(cluster::LinkReport* report) const;
+  virtual void CheckInvariants() const;
 
  protected:
   virtual void Run() = 0;
@@ -54,6 +56,8 @@ class Duty {
   bool Failed(const absl::Status& status);
   // The next round begins without the usual pause.
   void Hurry() { hurries_ = true; }
+  // The callbacks of Then that have yet to run, including the timer between two rounds.
+  size_t outstanding() const { return open_; }
 
   const LinkContext& context_;
 

@@ -10,6 +10,7 @@
 #include "broker/links/record_copier.h"
 #include "broker/links/stranded_check.h"
 #include "broker/links/topic_copier.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 namespace {
@@ -95,6 +96,20 @@ void Links::Report() {
                                storing_ = false;
                                stored_ = outcome.result == cluster::WriteResult::kDone ? text : "";
                              }));
+}
+
+void Links::CheckInvariants() const {
+  SYNOD_CHECK(reporting_ || (running_.empty() && reports_.empty()));
+  const cluster::ClusterImage& image = *parts_.admin.image;
+  for (const auto& [name, running] : running_) {
+    const cluster::Link* const link = cluster::Find(image.links().all(), name);
+    SYNOD_CHECK(link != nullptr && link->source_cluster == running->source_cluster) << name;
+    SYNOD_CHECK(running->of_controller.empty() == (image.controller().broker != parts_.admin.options->id)) << name;
+    running->source.CheckInvariants();
+    running->records.CheckInvariants();
+    running->offsets.CheckInvariants();
+    for (const auto& duty : running->of_controller) duty->CheckInvariants();
+  }
 }
 
 }  // namespace synod::broker::links

@@ -14,6 +14,8 @@
 namespace synod::broker::links {
 
 // Loop thread only. Without links it does nothing, and has no timer.
+// Invariants: it runs only links that the image has, with their source cluster, and the controller's duties only on the
+// controller. A report is scheduled while a link runs or is reported.
 class Links {
  public:
   // All outlive the object.
@@ -32,6 +34,8 @@ class Links {
   void OnImage(const cluster::ImageDelta& delta);
   // At most two seconds old.
   const cluster::LinkReports& reports() const { return reports_; }
+  // Also those of all parts of the running links.
+  void CheckInvariants() const;
 
  private:
   struct Running;

@@ -8,6 +8,7 @@
 #include "broker/cluster/maps.h"
 #include "broker/slots/slot_lookup.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 namespace {
@@ -165,6 +166,22 @@ void OffsetCopier::Commit(const std::string& group, const Offsets& offsets) {
           }
         }
       }));
+}
+
+void OffsetCopier::CheckInvariants() const {
+  Duty::CheckInvariants();
+  if (asking_ > 0) SYNOD_CHECK_EQ(asking_, outstanding());
+  if (!unasked_.empty()) SYNOD_CHECK_EQ(asking_, kBrokersAskedAtOnce);
+  size_t bytes = 0;
+  for (const auto& [group, offsets] : offsets_) {
+    SYNOD_CHECK(!offsets.empty()) << group;
+    for (const auto& [name, committed] : offsets) {
+      SYNOD_CHECK_GE(committed.offset, 0) << group;
+      bytes += kOffsetEntryBytes + name.topic.size() + committed.metadata.size();
+    }
+  }
+  SYNOD_CHECK_LE(bytes, std::min(bytes_, kRoundOffsetBytesMax));
+  for (const auto& [name, end] : ends_) SYNOD_CHECK(end >= 0 && ids_.contains(name.topic)) << name.ToString();
 }
 
 }  // namespace synod::broker::links

@@ -10,11 +10,15 @@
 
 namespace synod::broker::links {
 
+// Invariants: while it asks brokers, `asking_` is the number of outstanding requests, and stays at its maximum until
+// every broker of the source has been asked. The offsets of a round are counted and bounded (C9). It knows the topic id
+// of every local end.
 class OffsetCopier final : public Duty {
  public:
   // All outlive it.
   OffsetCopier(const LinkContext* context, group::GroupCoordinator* groups, protocol::PeerClient* peers)
       : Duty(context), groups_(groups), peers_(peers) {}
+  void CheckInvariants() const override;
 
  private:
   using Offsets = std::map<TopicPartition, group::CommittedOffset>;

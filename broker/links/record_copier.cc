@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/maps.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 namespace {
@@ -114,6 +115,26 @@ void RecordCopier::StoreStates() {
 
 void RecordCopier::AddTo(cluster::LinkReport* report) {
   for (const auto& [name, partition] : partitions_) partition->AddTo(report);
+}
+
+void RecordCopier::CheckInvariants() const {
+  size_t routed = 0, fetched = 0;
+  for (const auto& [name, partition] : partitions_) {
+    SYNOD_CHECK(partition->name() == name) << name.ToString();
+    partition->CheckInvariants();
+    routed += partition->source_broker() != kNoBroker ? 1 : 0;
+  }
+  for (const auto& [broker, fetcher] : fetchers_) {
+    fetcher.CheckInvariants();
+    SYNOD_CHECK(!fetcher.partitions().empty());
+    for (const auto& partition : fetcher.partitions()) {
+      const auto own = partitions_.find(partition->name());
+      SYNOD_CHECK(own != partitions_.end() && own->second == partition)
+          << "a fetcher has the dropped partition " << partition->name().ToString();
+      fetched += partition->source_broker() == broker ? 1 : 0;
+    }
+  }
+  SYNOD_CHECK_EQ(fetched, routed) << "a partition with a source broker has no fetcher";
 }
 
 }  // namespace synod::broker::links

@@ -11,12 +11,15 @@ namespace synod::broker::links {
 
 // Loop thread only. It keeps a CopiedPartition for each of them, gives it to the fetcher of its leader at the source,
 // and stores what the next local leader must know.
+// Invariants: every partition with a source broker is with that broker's fetcher. No fetcher is empty, or has a
+// partition that the copier has dropped.
 class RecordCopier {
  public:
   // Both outlive it.
   RecordCopier(const LinkContext* context, const replication::Replicas* replicas);
   void OnLeadersChanged() { changed_ = true; }
   void AddTo(cluster::LinkReport* report);
+  void CheckInvariants() const;
 
  private:
   void Tick();

@@ -6,6 +6,7 @@
 #include "broker/cluster/link_znodes.h"
 #include "broker/cluster/maps.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
 
 namespace synod::broker::links {
@@ -164,6 +165,15 @@ absl::StatusOr<SourceTopics> Source::TakeMetadata(const protocol::MetadataRespon
       topics[*listed.name] = SourceTopicOf(listed);
   }
   return topics;
+}
+
+void Source::CheckInvariants() const {
+  SYNOD_CHECK(bootstrap_.empty() || bootstrap_.rbegin()->first < kNoBroker);
+  SYNOD_CHECK_LE(brokers_.size(), kSourceBrokersMax);
+  for (const auto& [id, address] : brokers_)
+    SYNOD_CHECK(id > kNoBroker && address.port > 0 && address.host.size() <= kSourceNameBytesMax) << id.value();
+  for (const auto& [id, apis] : served_)
+    SYNOD_CHECK(apis.empty() || (apis.begin()->first >= INT8_MIN && apis.rbegin()->first <= INT8_MAX)) << id.value();
 }
 
 }  // namespace synod::broker::links

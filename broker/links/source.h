@@ -35,6 +35,8 @@ cluster::LinkFault FaultOf(const absl::Status& status);
 cluster::LinkFault FaultOf(const char* request, int16_t error_code);
 
 // Loop thread only. Callbacks never run inside the call, nor after its destruction.
+// Invariants: the ids of the bootstrap servers are below kNoBroker, and those of the source's brokers above it. What it
+// keeps of the source's answers is bounded (C9).
 class Source {
  public:
   // Both inclusive. The oldest is one that Kafka 2.4 serves.
@@ -68,6 +70,8 @@ class Source {
           done(response, buffer);
         });
   }
+
+  void CheckInvariants() const;
 
  private:
   static constexpr char kClientId[] = "synod-link";

@@ -5,6 +5,8 @@
 #include <map>
 #include <tuple>
 
+#include "coordinator/base/check.h"
+
 namespace synod::broker::links {
 namespace {
 
@@ -172,6 +174,16 @@ void SourceFetcher::End(const Turn& turn, const absl::Status& status, int32_t th
   }
   const absl::Duration rest = turn.began_at + (turn.idle ? kIdleInterval : kBusyInterval) - context_.clock->Monotonic();
   Schedule(turn.idle, std::max(rest, absl::Milliseconds(std::clamp(throttle_ms, 0, kSourceThrottleMsMax))));
+}
+
+void SourceFetcher::CheckInvariants() const {
+  SYNOD_CHECK(broker_ > kNoBroker);
+  for (size_t i = 0; i < partitions_.size(); ++i) {
+    const CopiedPartition& partition = *partitions_[i];
+    SYNOD_CHECK(i == 0 || partitions_[i - 1]->name() < partition.name()) << partition.name().ToString();
+    SYNOD_CHECK(partition.source_broker() == broker_ || partition.source_broker() == kNoBroker)
+        << partition.name().ToString() << " is with the fetcher of another broker";
+  }
 }
 
 }  // namespace synod::broker::links

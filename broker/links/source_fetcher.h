@@ -13,6 +13,7 @@ namespace synod::broker::links {
 
 // Loop thread only. One request is out for the busy partitions, and one long fetch for the idle ones. So thousands of
 // idle partitions cost little without fetch sessions, of which a source has few.
+// Invariants: its partitions are sorted by name, and each is routed to its broker or waits for metadata.
 class SourceFetcher {
  public:
   using Partitions = std::vector<std::shared_ptr<CopiedPartition>>;
@@ -21,6 +22,8 @@ class SourceFetcher {
   SourceFetcher(const LinkContext* context, BrokerId broker, TokenBuckets* throttle);
   // Sorted by name.
   void Set(Partitions partitions) { partitions_ = std::move(partitions); }
+  const Partitions& partitions() const { return partitions_; }
+  void CheckInvariants() const;
 
  private:
   struct Asked {

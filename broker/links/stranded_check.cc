@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/link_rules.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 
@@ -66,6 +67,12 @@ void StrandedCheck::ReadEnds(const SourceTopics& topics) {
                             }
                           }));
   }
+}
+
+void StrandedCheck::CheckInvariants() const {
+  Duty::CheckInvariants();
+  SYNOD_CHECK(answers_ == 0 || !source_ends_.empty());
+  for (const auto& [name, end] : source_ends_) SYNOD_CHECK(name.partition >= 0 && end >= 0) << name.ToString();
 }
 
 }  // namespace synod::broker::links

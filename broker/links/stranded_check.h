@@ -9,10 +9,12 @@
 namespace synod::broker::links {
 
 // A source that does not answer is no fault, because it may have been lost or retired.
+// Invariants: it keeps only valid offsets, and counts an answer only if it has kept an end.
 class StrandedCheck final : public Duty {
  public:
   using Duty::Duty;
   void AddTo(cluster::LinkReport* report) const override;
+  void CheckInvariants() const override;
 
  private:
   using Topics = std::map<std::string, const cluster::LinkedTopic*>;

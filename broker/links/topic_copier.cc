@@ -8,6 +8,7 @@
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/handlers/admin/topics/topic_change.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 namespace {
@@ -17,6 +18,7 @@ constexpr size_t kTopicsPerDescribe = 200;
 constexpr size_t kCreationsPerRound = 200;
 constexpr size_t kNewTopicsExaminedMax = 1000;  // in one round
 constexpr size_t kSettingBytesMax = 100;
+constexpr const char* kRequiredSettings[] = {"cleanup.policy", "retention.ms", "retention.bytes"};
 
 LeaderEpoch HighestEpoch(const SourceTopic& topic) {
   return std::ranges::max(topic.partitions, {}, &SourceLeader::epoch).epoch;
@@ -98,7 +100,7 @@ void TopicCopier::TakeSettings(const protocol::DescribeConfigsResponse::Results&
       settings[config.name] = config.value->substr(0, kSettingBytesMax);
   }
   std::optional<std::string> problem = cluster::ProblemOfTopicConfig(settings);
-  for (const std::string key : {"cleanup.policy", "retention.ms", "retention.bytes"}) {
+  for (const std::string key : kRequiredSettings) {
     if (!settings.contains(key)) problem = key + " is missing";
   }
   if (problem.has_value())
@@ -188,6 +190,17 @@ void TopicCopier::Commit(const std::string& name, std::vector<cluster::Write> wr
                            if (outcome.result == cluster::WriteResult::kNotDone)
                              AddFault({cluster::kLinkBlocked, handlers::NotWritten(outcome).message}, name);
                          }));
+}
+
+void TopicCopier::CheckInvariants() const {
+  Duty::CheckInvariants();
+  for (const auto& [name, selected] : selected_) {
+    SYNOD_CHECK(selected.topic.error == ErrorCode::kNone && !selected.topic.partitions.empty()) << name;
+    if (selected.settings.empty()) continue;
+    for (const char* key : kRequiredSettings) SYNOD_CHECK(selected.settings.contains(key)) << name << " lacks " << key;
+    for (const auto& [key, value] : selected.settings)
+      SYNOD_CHECK(std::ranges::count(cluster::CopiedSettings(), key) > 0) << name << " has " << key;
+  }
 }
 
 }  // namespace synod::broker::links

@@ -10,9 +10,12 @@
 
 namespace synod::broker::links {
 
+// Invariants: a selected topic has partitions and no error. Its settings are unknown, or are among those that a link
+// copies and include the retention, so that no local default deletes copied records (C3).
 class TopicCopier final : public Duty {
  public:
   using Duty::Duty;
+  void CheckInvariants() const override;
 
  private:
   struct Selected {

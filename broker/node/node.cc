@@ -90,6 +90,7 @@ void Node::CheckInvariants() const {
   controller_.CheckInvariants();
   groups_.CheckInvariants();
   apis_.CheckInvariants();
+  links_.CheckInvariants();
 }
 
 }  // namespace synod::broker::node

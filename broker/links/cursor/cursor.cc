@@ -5,6 +5,7 @@
 
 #include "broker/cluster/link_rules.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/check.h"
 
 namespace synod::broker::links {
 namespace {
@@ -165,6 +166,20 @@ cluster::LinkLag Cursor::Lag(const LocalLog& log, int64_t now_ms) const {
   const int64_t records = std::max<int64_t>(source_end_ - log.high_watermark, 0);
   const int64_t age_ms = std::max<int64_t>(now_ms - state_.current_ms, 0);
   return {records, records == 0 && age_ms < kIdleAnswerMs ? 0 : age_ms / 1000};
+}
+
+void Cursor::CheckInvariants() const {
+  if (verified_) SYNOD_CHECK(!state_.unconfirmed && step_ != Step::kCheckEpoch);
+  for (const int64_t end : {source_end_, goal_end_}) SYNOD_CHECK(end >= 0 && end <= cluster::kSourceOffsetMax) << end;
+}
+
+void Cursor::CheckInvariants(const LocalLog& log) const {
+  CheckInvariants();
+  if (last_.has_value()) {
+    SYNOD_CHECK_EQ(last_->next_offset(), log.end) << "the remembered batch does not end the log";
+  } else {
+    SYNOD_CHECK(verified_ || step_ != Step::kFetch) << "there is no batch to compare";
+  }
 }
 
 }  // namespace synod::broker::links

@@ -20,7 +20,9 @@ struct LocalLog {
 };
 
 // Pure; one for each leader epoch. It first verifies that the source's log continues the local one, and then copies.
-// Invariant: nothing of an answer is appended, and no start offset is followed, unless verified().
+// Nothing of an answer is appended, and no start offset is followed, unless verified().
+// Invariants: a verified cursor is confirmed and past the epoch check. Unless Restart is due, the batch that it
+// remembers ends the log, and it fetches unverified only if it has such a batch to compare.
 class Cursor {
  public:
   enum class Step : uint8_t {
@@ -54,6 +56,10 @@ class Cursor {
   // What a later leader must know.
   const cluster::LinkedPartition& state() const { return state_; }
   cluster::LinkLag Lag(const LocalLog& log, int64_t now_ms) const;
+
+  void CheckInvariants() const;
+  // Also those that concern the log. REQUIRES: no Restart is due, and OnLogChanged has seen every change.
+  void CheckInvariants(const LocalLog& log) const;
 
  private:
   void AfterEpochCheck(const LocalLog& log);

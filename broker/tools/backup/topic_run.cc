@@ -1,10 +1,12 @@
 #include "broker/tools/backup/topic_run.h"
 
 #include <algorithm>
+#include <map>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::topic_backup {
@@ -204,6 +206,47 @@ absl::Status TopicRun::DropExpired(ObjectStore* store) {
     if (++span.first == span.end) copy_.spans.erase(copy_.spans.begin());
   }
   return absl::OkStatus();
+}
+
+void TopicRun::CheckInvariants() const {
+  for (const PartitionCopy& partition : copy_.partitions) {
+    SYNOD_CHECK(0 <= partition.start && partition.start <= partition.end);
+    SYNOD_CHECK_EQ(partition.last.has_value(), partition.start < partition.end);
+    if (partition.last.has_value()) SYNOD_CHECK_EQ(partition.last->next_offset(), partition.end);
+  }
+  SYNOD_CHECK(goals_.empty() || goals_.size() == copy_.partitions.size());
+  for (size_t i = 0; i < goals_.size(); ++i) {
+    if (goals_[i].sampled.end >= 0) SYNOD_CHECK_LE(copy_.partitions[i].end, goals_[i].sampled.end) << "P2";
+    if (goals_[i].cursor.has_value()) goals_[i].cursor->CheckInvariants();
+  }
+  for (const Span& span : copy_.spans) SYNOD_CHECK_LT(span.first, span.end);
+  SYNOD_CHECK_LE(copy_.LiveOffsets(), copy_.offsets) << "the chunks and the buffer lack offsets";
+  CheckBuffer();
+  if (copy_.first_bytes < 0) return;  // the groups may be those of the copy that this one replaces
+  for (const auto& [group, offsets] : copy_.groups) {
+    for (const auto& [partition, committed] : offsets) {
+      SYNOD_CHECK(partition >= 0 && partition < std::ssize(copy_.partitions)) << group;
+      SYNOD_CHECK_LE(committed.offset, copy_.partitions[partition].end) << "P3: " << group;
+    }
+  }
+}
+
+void TopicRun::CheckBuffer() const {
+  std::map<int32_t, int64_t> ends;  // by partition
+  int64_t bytes = 0, offsets = 0;
+  for (const Piece& piece : pieces_) {
+    int64_t& end = ends.try_emplace(piece.partition, piece.from).first->second;
+    SYNOD_CHECK(piece.from == end && piece.from < piece.to) << "partition " << piece.partition;
+    end = piece.to;
+    bytes += static_cast<int64_t>(piece.bytes);
+    offsets += piece.to - piece.from;
+  }
+  for (const auto& [partition, end] : ends) SYNOD_CHECK_EQ(end, copy_.partitions.at(partition).end);
+  SYNOD_CHECK_EQ(bytes, std::ssize(buffer_));
+  // The rest is in the chunks, none of which is empty.
+  SYNOD_CHECK(copy_.spans.empty() ? copy_.bytes == bytes && copy_.offsets == offsets
+                                  : copy_.bytes > bytes && copy_.offsets > offsets)
+      << "the copy miscounts its bytes or offsets";
 }
 
 }  // namespace synod::topic_backup

@@ -16,7 +16,9 @@
 
 namespace synod::topic_backup {
 
-// Invariant: the chunks of copy().spans and the buffer hold each partition's batches from its start to its end.
+// Invariants: the chunks of copy().spans and the buffer hold each partition's batches from its start to its end, and
+// copy() counts their bytes and offsets. No partition goes beyond the sample (P2). Once the copy has been complete, no
+// group offset exceeds its partition's end (P3).
 class TopicRun {
  public:
   explicit TopicRun(TopicCopy copy) : copy_(std::move(copy)) {}
@@ -44,6 +46,9 @@ class TopicRun {
   // Forgets its first chunks while they hold only deleted records.
   absl::Status DropExpired(ObjectStore* store);
 
+  // For tests. It does not read the store.
+  void CheckInvariants() const;
+
  private:
   struct Goal {
     SampledPartition sampled;
@@ -54,6 +59,7 @@ class TopicRun {
   broker::links::LocalLog LogOf(int32_t partition) const;
   absl::Status Refuse(const broker::cluster::LinkFault& fault);
   absl::Status Append(int32_t partition, std::string_view batches);
+  void CheckBuffer() const;
 
   TopicCopy copy_;
   std::vector<Goal> goals_;

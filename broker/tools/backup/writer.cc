@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::topic_backup {
@@ -210,6 +211,23 @@ absl::Status Writer::StorePoint(const Sample& sample) {
   active_ms_ = clock_.WallMillis();
   options_.full = false;
   return absl::OkStatus();
+}
+
+void Writer::CheckInvariants() const {
+  size_t buffered = 0;
+  std::set<uint64_t> series;
+  for (const auto& [topic, run] : runs_) {
+    run.CheckInvariants();
+    buffered += run.buffered_bytes();
+    for (const Span& span : run.copy().spans) {
+      if (span.writer != name_) continue;
+      SYNOD_CHECK_LT(span.series, point_.next_series) << topic;
+      SYNOD_CHECK(series.insert(span.series).second) << topic << " shares the series " << span.series;
+    }
+  }
+  SYNOD_CHECK_EQ(buffered_bytes_, buffered);
+  SYNOD_CHECK_LE(buffered, intact_ ? 0 : options_.buffer_bytes);
+  for (const auto& [topic, copy] : point_.topics) SYNOD_CHECK_GE(copy.first_bytes, 0) << topic;
 }
 
 }  // namespace synod::topic_backup

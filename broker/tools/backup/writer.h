@@ -22,6 +22,9 @@ namespace synod::topic_backup {
 
 // One thread. It keeps nothing that the store lacks: after an error or a kill, the next round continues from the newest
 // point.
+// Invariants: it counts the buffers of all topics, which stay within Options::buffer_bytes, and are empty after a round
+// that has succeeded (P1). No two topics share one of its series, and it has counted each (P4). Every topic that the
+// point offers for a restore has been complete.
 class Writer {
  public:
   struct Options {
@@ -50,6 +53,8 @@ class Writer {
   const Point& point() const { return point_; }
   // How far back Prune must keep points. nullopt: the store is not known to be this cluster's.
   std::optional<absl::Duration> keep() const { return keep_; }
+  // For tests, between two rounds or two fetches.
+  void CheckInvariants() const;
 
  private:
   struct Task {

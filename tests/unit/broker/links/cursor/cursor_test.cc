@@ -27,6 +27,7 @@ class CursorTest : public testing::Test {
     ASSERT_EQ(cursor_.step(), Cursor::Step::kCheckEpoch);
     ASSERT_EQ(cursor_.OnEpochEnd(log_, 10).reason, "");
     ASSERT_EQ(cursor_.FetchOffset(log_), 9);
+    cursor_.CheckInvariants(log_);
   }
   void SetUp() override { Begin({.current_ms = kCursorNow}); }
   // Returns the reason of the fault.
@@ -34,6 +35,7 @@ class CursorTest : public testing::Test {
     std::string_view records = answer;
     const cluster::LinkFault fault = cursor_.OnRecords(log_, source_end, kCursorNow, kCursorNow, &records);
     taken_ = records;
+    fault.reason.empty() ? cursor_.CheckInvariants(log_) : cursor_.CheckInvariants();
     return fault.reason;
   }
 
@@ -137,6 +139,23 @@ TEST_F(CursorTest, TheLagGrowsWhileTheSourceIsSilent) {
   EXPECT_EQ(cursor_.Lag(log_, kCursorNow + 60'000).seconds, 60);
   ASSERT_EQ(Take("", 17), "");
   EXPECT_EQ(cursor_.Lag(log_, kCursorNow).records, 7);
+}
+
+TEST_F(CursorTest, TheInvariantsFailIfTheLogGrowsUnnoticed) {
+  ASSERT_EQ(Take(SourceBatch(8) + SourceBatch(10)), "");
+  log_.end = 12;
+  EXPECT_DEATH(cursor_.CheckInvariants(log_), "does not end the log");
+  cursor_.OnLogChanged(log_, taken_);
+  cursor_.CheckInvariants(log_);
+}
+
+TEST_F(CursorTest, TheInvariantsFailIfADoubtedCursorWithoutABatchIsNotRestarted) {
+  log_ = {10, 10, 10, kNoEpoch, LeaderEpoch(1000)};
+  cursor_ = Cursor({}, std::nullopt, log_);
+  cursor_.Doubt();
+  EXPECT_DEATH(cursor_.CheckInvariants(log_), "no batch to compare");
+  cursor_.Restart(log_);
+  cursor_.CheckInvariants(log_);
 }
 
 TEST(FirstProducerId, C5DiffersBetweenClustersAndIsExactInJavaScript) {

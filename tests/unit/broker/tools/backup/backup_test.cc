@@ -28,7 +28,8 @@ absl::StatusOr<FakeLogs> RestoreInto(ObjectStore* store, const TopicCopy& copy, 
   return *logs;
 }
 
-// It checks every point after every change of the store.
+// It checks every point after every change of the store, and the writer's invariants before every fetch and after every
+// round.
 class Backups {
  public:
   Backups() {
@@ -39,9 +40,19 @@ class Backups {
   }
 
   std::unique_ptr<Writer> NewWriter(bool full = false) {
+    const auto check = [this](int64_t, int64_t) {
+      running_->CheckInvariants();
+      return absl::OkStatus();
+    };
     return std::make_unique<Writer>(
         &cluster, &store, &cluster, ++seeds_,
-        Writer::Options{.keep = kTestKeep, .full = full, .chunk_bytes = 200, .buffer_bytes = 300});
+        Writer::Options{.keep = kTestKeep, .full = full, .chunk_bytes = 200, .buffer_bytes = 300, .progress = check});
+  }
+  absl::StatusOr<Writer::Result> Round(Writer* with, absl::Duration limit) {
+    running_ = with;
+    absl::StatusOr<Writer::Result> result = with->Round(limit);
+    with->CheckInvariants();
+    return result;
   }
   // Until nothing is left to copy. Returns the notes and problems.
   std::vector<std::string> BackUp(Writer* with = nullptr) {
@@ -49,7 +60,7 @@ class Backups {
     for (int round = 0; round < 100; ++round) {
       cluster.Pass(absl::Milliseconds(1));
       history_[cluster.WallMillis()] = cluster.topics;
-      const absl::StatusOr<Writer::Result> result = (with == nullptr ? writer.get() : with)->Round(absl::Seconds(2));
+      const absl::StatusOr<Writer::Result> result = Round(with == nullptr ? writer.get() : with, absl::Seconds(2));
       if (result.status().message() == "injected") continue;
       if (!result.ok()) return {std::string(result.status().message())};
       for (const auto* lines : {&result->notes, &result->problems})
@@ -102,6 +113,7 @@ class Backups {
   }
 
   uint64_t seeds_ = 0;
+  const Writer* running_ = nullptr;
   std::map<int64_t, std::map<std::string, FakeTopic>> history_;  // by the time of each sample
 };
 
@@ -183,7 +195,7 @@ TEST(TopicBackup, ALongFirstCopyResumesWhereItWasKilled) {
   backups.cluster.topics["a"].Write(0, 30);
   backups.store.on_change = nullptr;
   for (int i = 0; i < 30 && (i == 0 || !backups.Newest().unfinished.empty()); ++i)
-    ASSERT_EQ(backups.NewWriter()->Round(absl::Seconds(3)).status(), absl::OkStatus());
+    ASSERT_EQ(backups.Round(backups.NewWriter().get(), absl::Seconds(3)).status(), absl::OkStatus());
   EXPECT_EQ(backups.Newest().topics.at("a").LiveOffsets(), 76);
   EXPECT_GT(backups.store.Names(kPointFolder).size(), 3u);
 }
@@ -342,6 +354,22 @@ TEST(TopicBackup, DamageIsReportedWithTheObjectsName) {
     store.objects[names[i]] = intact;
   }
   EXPECT_EQ(verify(), absl::OkStatus());
+}
+
+TEST(TopicBackup, TheInvariantsFailForACopyThatContradictsItself) {
+  Backups backups;
+  backups.cluster.topics["a"].groups["g"] = {{0, {4}}};
+  backups.BackUp();
+  const auto check_after = [copy = backups.Newest().topics.at("a")](void (*change)(TopicCopy*)) {
+    TopicCopy changed = copy;
+    change(&changed);
+    TopicRun(changed).CheckInvariants();
+  };
+  check_after([](TopicCopy*) {});
+  EXPECT_DEATH(check_after([](TopicCopy* copy) { ++copy->partitions[0].end; }), "next_offset");
+  EXPECT_DEATH(check_after([](TopicCopy* copy) { --copy->offsets; }), "lack offsets");
+  EXPECT_DEATH(check_after([](TopicCopy* copy) { copy->spans.clear(); }), "miscounts");
+  EXPECT_DEATH(check_after([](TopicCopy* copy) { copy->groups["g"][0].offset = 11; }), "P3: g");
 }
 
 }  // namespace
