@@ -25,12 +25,12 @@ constexpr char kFooter[] =
     "Consistency levels of reads (--strength):\n"
     "  linearizable   sees every write that completed before the read, like sync followed by a read in ZooKeeper\n"
     "  session        sees the session's own writes and never goes back in time, like a read in ZooKeeper\n"
-    "  local          answered by one server without a quorum; may be stale\n\n"
+    "  local          answered by one coordinator without a quorum; may be stale\n\n"
     "Exit codes:\n"
     "  0       success\n"
     "  1       the request was rejected (NoNode, BadVersion, ...)\n"
     "  2       usage error\n"
-    "  3       no server, no quorum or no response; nothing was changed\n"
+    "  3       no coordinator, no quorum or no response; nothing was changed\n"
     "  4       the outcome of a write is unknown; it may have been applied\n"
     "  75, 76  lock and elect: lost, or not acquired in time; otherwise they exit with the code of their command\n"
     "  128+N   interrupted by signal N; watch, consume and top exit with 0 after Ctrl-C\n\n"
@@ -93,7 +93,7 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
   };
   static std::string ignored;
   app.add_option("--servers", settings.servers,
-                 "Connect string: host:port,host:port[/chroot], with each server's clientPort or grpcPort");
+                 "Connect string: host:port,host:port[/chroot], with each coordinator's clientPort or grpcPort");
   app.add_option("--timeout", ignored, "How long to wait for a response (default 10s)")
       ->check(time(&settings.timeout, kMaxTimeoutDays));
   app.add_option("--session-timeout", ignored, "Session timeout (default 10s)")
@@ -125,7 +125,7 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
       ->envname("SYNOD_AUTH");
   app.add_option(
          "--auth-file", settings.auth_files,
-         "Authenticate with the USER:PASSWORD in a file, such as a server's dataDir/synod-admin.token; repeatable")
+         "Authenticate with the USER:PASSWORD in a file, such as a coordinator's dataDir/synod-admin.token; repeatable")
       ->allow_extra_args(false)
       ->envname("SYNOD_AUTH_FILE");
   AddTlsOptions(app, settings.tls);

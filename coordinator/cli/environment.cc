@@ -123,7 +123,7 @@ client::BlockingClient* Environment::Reader() {
 client::BlockingClient* Environment::Session() {
   if (shell_servers.has_value() && settings.servers != *shell_servers) {
     UsageError("--servers " + settings.servers + ": this shell is connected to " + *shell_servers +
-               "; start another shell for other servers");
+               "; start another shell for other coordinators");
     return nullptr;
   }
   // A shell whose session expired goes on with a new one.

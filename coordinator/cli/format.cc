@@ -175,23 +175,23 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
       break;
     case ErrorCode::kTooLarge:
       text +=
-          ": the request exceeds a server limit on data size (1 MiB, or jute.maxbuffer), path length (64 KiB; 1,024 "
-          "levels for a new znode), operations per multi (65,535; 5,000 until all servers are upgraded), or znodes per "
-          "recursive delete (5,000, or --max); split it into smaller requests";
+          ": the request exceeds the coordinators' limit on data size (1 MiB, or jute.maxbuffer), path length (64 KiB; "
+          "1,024 levels for a new znode), operations per multi (65,535; 5,000 until all coordinators are upgraded), or "
+          "znodes per recursive delete (5,000, or --max); split it into smaller requests";
       break;
     case ErrorCode::kRefusedMemory:
       text += ": the ensemble is near its memory limit and rejects writes until memory is freed; deletes still work";
       break;
     case ErrorCode::kRefusedDisk:
-      text += ": the servers are low on disk space and reject writes; free some space on their disks";
+      text += ": the coordinators are low on disk space and reject writes; free some space on their disks";
       break;
     case ErrorCode::kNoQuorum:
     case ErrorCode::kTimeout:
     case ErrorCode::kUnavailable:
       if (error.message.starts_with("cannot connect to any server")) return error.message;  // TLS has said why
       text =
-          "no quorum, or no server responded in time: check --servers, start the servers that are down (see `synod "
-          "ensemble status`), or increase --timeout";
+          "no quorum, or no coordinator responded in time: check --servers, start the coordinators that are down "
+          "(see `synod ensemble status`), or increase --timeout";
       break;
     case ErrorCode::kSessionExpired:
       text += ": the session expired and its ephemeral znodes were deleted";

@@ -136,7 +136,8 @@ constexpr std::pair<std::string_view, std::string_view> kOtherToolCommands[] = {
     {"snapshot", "use `synod backup FILE`"},
     {"lease", "use `synod create --ttl TIME` or `synod create --ephemeral`; `synod session list` lists the sessions"},
     {"role", "rights are set for each znode with `synod acl set PATH ACL`"},
-    {"compaction,defrag", "the servers truncate their logs themselves; `synod ensemble snapshot` takes a snapshot now"},
+    {"compaction,defrag",
+     "the coordinators truncate their logs themselves; `synod ensemble snapshot` takes a snapshot now"},
     {"completion,generate",
      "bash completion is installed with Synod, as share/bash-completion/completions/synod; Tab also completes in "
      "Synod's own shell"},

@@ -146,7 +146,8 @@ int ReportZxid(Environment& env, const client::Result<int64_t>& zxid, const char
 
 void AddSyncVerb(CLI::App& app, Environment& env, Run& run) {
   auto path = std::make_shared<std::string>();
-  CLI::App* verb = AddZkCliVerb(app, "sync", "wait until the session's server has caught up with the leader", "/app");
+  CLI::App* verb =
+      AddZkCliVerb(app, "sync", "wait until the session's coordinator has caught up with the leader", "/app");
   verb->add_option("PATH", *path, "Any path")->required();
   verb->callback([path, &env, &run] {
     run = [path, &env] {

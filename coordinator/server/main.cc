@@ -29,21 +29,21 @@ namespace {
 using runtime::Arguments;
 
 constexpr char kNotes[] =
-    R"(SIGTERM or SIGINT shuts the server down gracefully: it transfers leadership and closes client connections.
+    R"(SIGTERM or SIGINT shuts the coordinator down gracefully: it transfers leadership and closes client connections.
 A second signal exits immediately. SIGHUP reopens the log file (logFile) for log rotation,
 and reloads the TLS stores.
 
 Exit codes: 0 graceful shutdown or check passed; 1 failed to start, fatal error or check failed; 2 usage error.
 
-A minimal configuration for a single server:
+A minimal configuration for a single coordinator:
   dataDir=/var/lib/synod
   clientPort=2181
 ZooKeeper and gRPC clients both connect to clientPort. gRPC is also served on grpcPort (default: clientPort + 100).
-Both ports listen on loopback unless clientPortAddress is set. For an ensemble, add these lines on every server:
+Both ports listen on loopback unless clientPortAddress is set. For an ensemble, add these lines on every coordinator:
   server.1=host1:2888:3888
   server.2=host2:2888:3888
   server.3=host3:2888:3888
-and write each server's ID to its dataDir/myid.
+and write each coordinator's server ID to its dataDir/myid.
 )";
 
 // When the ready line is printed: as soon as the server listens, or once it can be written to.
@@ -119,29 +119,29 @@ std::vector<runtime::Mode> Modes() {
   return {
       {"FILE", "Run with the configuration in FILE (zoo.cfg). The server ID is read from dataDir/myid.", {}, ServeFile},
       {"--standalone --data DIR [--client-port P] [--grpc-port P] [--admin-port P] [--console-access LEVEL]",
-       "Run a single server on loopback without a configuration file, for development and application tests.\n"
+       "Run a single coordinator on loopback without a configuration file, for development and application tests.\n"
        "DIR is created if it does not exist. Port 0 selects any free port.\n"
        "LEVEL is what the console at /ui on the admin port allows: off, status (the default), read or write.",
        StandaloneOptions(), ServeStandalone},
       {"--bootstrap FILE",
        "Create a new ensemble in an empty data directory, and exit. Run it on one host only, then start all\n"
-       "servers. The ensemble serves clients once a majority of the voters in FILE has joined.",
+       "coordinators. The ensemble serves clients once a majority of the voters in FILE has joined.",
        {{"--bootstrap", kValue}},
        [](const Arguments& arguments) { return RunOffline(arguments, "--bootstrap", Bootstrap); }},
       RestoreMode(),
       RecoverMode(),
       ImportZooKeeperMode(),
       {"--rejoin FILE",
-       "Move the data of a stopped server to synod.superseded-N, and exit. At its next start the server joins\n"
+       "Move the data of a stopped coordinator to synod.superseded-N, and exit. At its next start it joins\n"
        "the ensemble of its peers with an empty directory. Use it on old members after a restore or recovery.",
        {{"--rejoin", kValue}},
        [](const Arguments& arguments) { return RunOffline(arguments, "--rejoin", Rejoin); }},
       {"--verify DIR [LOGDIR]",
-       "Check the data directory of a stopped server for corruption. LOGDIR is its dataLogDir, if that is set.",
+       "Check the data directory of a stopped coordinator for corruption. LOGDIR is its dataLogDir, if that is set.",
        {{"--verify", kValue}},
        Verify},
       {"--check-config FILE",
-       "Report whether a server would start with FILE, what it would open and to whom, and what to change.",
+       "Report whether a coordinator would start with FILE, what it would open and to whom, and what to change.",
        {{"--check-config", kValue}},
        CheckConfig},
   };
@@ -155,7 +155,7 @@ int main(int argc, char** argv) {
   return synod::runtime::Main(
       {.name = "synod-coordinator",
        .version = synod::kBuildVersion,
-       .summary = "one server of a Synod ensemble, a ZooKeeper-compatible coordination service.",
+       .summary = "one member of a Synod ensemble, a ZooKeeper-compatible coordination service.",
        .modes = synod::server::Modes(),
        .notes = synod::server::kNotes},
       argc, argv);

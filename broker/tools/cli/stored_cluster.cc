@@ -183,7 +183,7 @@ absl::StatusOr<std::vector<client::ReadResult>> StoredClusterReader::ReadEach(
     std::move(read->results.begin(), read->results.end(), std::back_inserter(results));
     next = end;
   }
-  if (results.size() != operations.size()) return absl::UnavailableError("the server left some reads unanswered");
+  if (results.size() != operations.size()) return absl::UnavailableError("the coordinator left some reads unanswered");
   return results;
 }
 

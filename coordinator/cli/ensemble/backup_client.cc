@@ -64,11 +64,11 @@ absl::Status BackupClient::Await(std::future<client::CallOutcome> call, google::
   } while (call.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready);
   const client::CallOutcome outcome = call.get();
   if (absl::IsUnimplemented(outcome.status))
-    return absl::UnimplementedError("this server's version has no backups; upgrade it");
+    return absl::UnimplementedError("this coordinator's version has no backups; upgrade it");
   if (absl::IsDeadlineExceeded(outcome.status)) return absl::UnavailableError("no response in time");
-  if (absl::IsCancelled(outcome.status)) return absl::UnavailableError("the server ended the call");
+  if (absl::IsCancelled(outcome.status)) return absl::UnavailableError("the coordinator ended the call");
   SYNOD_RETURN_IF_ERROR(outcome.status);
-  if (!reply->ParseFromString(outcome.reply)) return absl::InternalError("the server sent a malformed message");
+  if (!reply->ParseFromString(outcome.reply)) return absl::InternalError("the coordinator sent a malformed message");
   return absl::OkStatus();
 }
 
@@ -141,7 +141,7 @@ absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::strin
     SYNOD_ASSIGN_OR_RETURN(Servers servers, FindServers());
     if (servers.mixed && request.ensemble_id() == 0) {
       return absl::FailedPreconditionError(
-          "the servers belong to different ensembles; see `synod ensemble status`, and list those of one ensemble");
+          "the coordinators belong to different ensembles; see `synod ensemble status`, and list those of one");
     }
     bool unavailable = servers.reachable.empty();
     bool no_quorum = false;

@@ -199,7 +199,7 @@ void AddBackup(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb = app.add_subcommand("backup", "Back up the ensemble, archive its log, or verify a backup");
   verb->add_option("PATH", options->path, "The backup file, the archive directory, or s3://BUCKET/PREFIX")->required();
   CLI::Option* verify =
-      verb->add_flag("--verify", options->verify, "Check a backup or an archive directory; needs no server");
+      verb->add_flag("--verify", options->verify, "Check a backup or an archive directory; needs no coordinator");
   CLI::Option* follow = verb->add_flag("--follow", options->follow,
                                        "Keep an archive of backups and the log in a directory, until interrupted")
                             ->excludes(verify);

@@ -275,7 +275,7 @@ void AddBench(CLI::App& app, Environment& env, Run& run) {
                                          {"get", BenchOperation::kGet},
                                          {"create", BenchOperation::kCreate},
                                          {"mixed", BenchOperation::kMixed}}));
-  verb->add_option("--sessions", o->plan.sessions, "Number of sessions, spread over the servers (default 12)")
+  verb->add_option("--sessions", o->plan.sessions, "Number of sessions, spread over the coordinators (default 12)")
       ->check(CLI::Range(1, 10000));
   verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session (default 64)")
       ->check(CLI::Range(1, 100000));
@@ -288,7 +288,7 @@ void AddBench(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--threads", o->plan.threads, "Threads of the load generator (default 1)")->check(CLI::Range(1, 64));
   verb->add_flag("--keep", o->keep, "Do not delete the znodes under /synod-bench-... afterwards");
   verb->footer(
-      "Prints operations per second, latency percentiles, errors, and server CPU time per operation in microseconds.\n"
+      "Prints operations per second, latency percentiles, errors, and microseconds of coordinator CPU per operation.\n"
       "Examples:\n"
       "  synod bench\n"
       "  synod bench --op get --strength linearizable\n"

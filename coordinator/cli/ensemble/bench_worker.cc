@@ -105,7 +105,7 @@ class BenchWorker::Stream : public client::StreamHandler {
       if (reply.error != 0) ++counts.refused;
       counts.latency.Add(static_cast<uint64_t>(absl::ToInt64Microseconds(now - sent.at)));
     }
-    if (!reader.ok()) NoteError("malformed message from the server");
+    if (!reader.ok()) NoteError("malformed message from the coordinator");
   }
   void OnEnded(const absl::Status& status) override {
     stream_.reset();
@@ -127,7 +127,7 @@ class BenchWorker::Stream : public client::StreamHandler {
   void OnConnected(std::string_view bytes) {
     v1::ServerMessage message;
     if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-      return NoteError("malformed message from the server");
+      return NoteError("malformed message from the coordinator");
     if (message.connected().max_outstanding() > 0) limit_ = message.connected().max_outstanding();
     in_flight_ = 0;
     next_sequence_ = 1;

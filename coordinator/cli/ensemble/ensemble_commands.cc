@@ -107,12 +107,12 @@ OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>
 std::string NoQuorumAdvice(const OtherMembers& others, bool all_answered) {
   if (others.lost_majority.empty()) {
     return all_answered ? "all are running, so if this lasts, check their logs and peer ports"
-                        : "start the servers that are down";
+                        : "start the coordinators that are down";
   }
-  return absl::StrCat(others.lost_majority.size() == 1 ? "server " : "servers ",
+  return absl::StrCat(others.lost_majority.size() == 1 ? "coordinator " : "coordinators ",
                       absl::StrJoin(others.lost_majority, ", "), others.lost_majority.size() == 1 ? " is" : " are",
                       " running without data, and the others are no majority. If that data is lost, recover from a "
-                      "server that has its own: see docs/runbooks.md#lost-majority");
+                      "coordinator that has its own: see docs/runbooks.md#lost-majority");
 }
 
 std::string StatusJson(const std::string& address, const absl::StatusOr<v1::StatusReply>& answer,
@@ -236,15 +236,15 @@ int Status(Environment& env) {
   }
   env.io.out.flush();
   if (others.ready > 0) {
-    env.io.err << "synod: no server in --servers is ready, but the ensemble serves; add its other members to the list"
+    env.io.err << "synod: no coordinator in --servers is ready, but the ensemble serves; add its other members"
                << std::endl;
     return kExitUnavailable;
   }
   if (refusing > 0) {
-    env.io.err << "synod: none of " << total << " servers is ready, for the reasons above" << std::endl;
+    env.io.err << "synod: none of " << total << " coordinators is ready, for the reasons above" << std::endl;
     return kExitUnavailable;
   }
-  env.io.err << "synod: no quorum: none of " << total << " servers is ready; "
+  env.io.err << "synod: no quorum: none of " << total << " coordinators is ready; "
              << NoQuorumAdvice(others, answered == total) << std::endl;
   return kExitUnavailable;
 }
@@ -258,7 +258,7 @@ int Members(Environment& env) {
   const v1::MembersReply* best = BestMembersReply(answers);
   if (best == nullptr) {
     if (const absl::Status refused = CheckAuthenticated(answers); !refused.ok()) return env.Fail(refused);
-    std::string tried = "no server answered; servers tried:";
+    std::string tried = "no coordinator answered; coordinators tried:";
     for (size_t i = 0; i < answers.size(); ++i) tried += " " + addresses[i] + " (" + Why(answers[i]) + ")";
     return env.Fail(absl::UnavailableError(tried));
   }
@@ -347,7 +347,7 @@ int Transfer(Environment& env, std::optional<uint32_t> target) {
     return kExitOk;
   }
   if (const absl::Status refused = CheckAuthenticated(statuses); !refused.ok()) return env.Fail(refused);
-  return env.Fail(absl::UnavailableError("none of the listed servers is the leader; see `synod ensemble status`"));
+  return env.Fail(absl::UnavailableError("none of the listed coordinators is the leader; see `synod ensemble status`"));
 }
 
 // By index of the address.
@@ -397,7 +397,7 @@ int Snapshot(Environment& env) {
     }
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
-  if (rejected > 0) return env.Refuse("some servers reject the credentials; a server's token is valid only there");
+  if (rejected > 0) return env.Refuse("some coordinators reject the credentials; each has its own token");
   return done > 0 && done + skipped == addresses.size() ? kExitOk : kExitUnavailable;
 }
 
@@ -436,12 +436,12 @@ int Digest(Environment& env) {
     }
   }
   env.io.out << (env.settings.json ? absl::StrJoin(json, "\n") + "\n" : AlignedTable(rows)) << std::flush;
-  if (by_index.empty()) return env.Fail(absl::UnavailableError("no server answered"));
+  if (by_index.empty()) return env.Fail(absl::UnavailableError("no coordinator answered"));
   const bool differ =
       std::any_of(by_index.begin(), by_index.end(), [](const auto& entry) { return entry.second.size() > 1; });
   if (differ)
     return env.Fail(
-        absl::FailedPreconditionError("the digests DIFFER at the same log index: the servers' data has diverged"));
+        absl::FailedPreconditionError("the digests DIFFER at the same log index: the coordinators' data has diverged"));
   if (env.settings.json) return kExitOk;
   const auto answered =
       static_cast<size_t>(std::count_if(answers.begin(), answers.end(), [](const auto& a) { return a.ok(); }));
@@ -468,11 +468,10 @@ absl::Status CheckOneEnsemble(const std::vector<std::string>& addresses,
     servers_by_ensemble[answers[i]->ensemble_id()].push_back(addresses[i]);
   }
   if (servers_by_ensemble.size() <= 1) return absl::OkStatus();
-  std::string text = absl::StrCat("the servers belong to ", servers_by_ensemble.size(), " different ensembles:");
+  std::string text = absl::StrCat("the coordinators belong to ", servers_by_ensemble.size(), " different ensembles:");
   for (const auto& [ensemble, servers] : servers_by_ensemble)
     absl::StrAppend(&text, " ", ensemble, " (", absl::StrJoin(servers, ", "), ");");
-  return absl::FailedPreconditionError(text +
-                                       " clients see different data. Check the server list and the server.N lines");
+  return absl::FailedPreconditionError(text + " clients see different data. Check --servers and the server.N lines");
 }
 
 void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
@@ -485,7 +484,7 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
       run = [command, &env] { return command(env); };
     });
   };
-  add("status", "Print the role, term, zxid and load of each server in --servers, and the state of the other members",
+  add("status", "Print the role, term, zxid and load of each coordinator in --servers, and the other members' state",
       &Status);
   add("members", "List the members of the ensemble", &Members);
   AddMembershipVerbs(*group, env, run);
@@ -493,8 +492,8 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
   CLI::App* transfer = group->add_subcommand("transfer", "Transfer leadership to another voting member");
   transfer->add_option("ID", *target, "Server ID of the new leader (default: the most up-to-date voting member)");
   transfer->callback([target, &env, &run] { run = [target, &env] { return Transfer(env, *target); }; });
-  add("snapshot", "Take a snapshot on every server", &Snapshot);
-  add("digest", "Compare the digests of the servers' data to detect divergence", &Digest);
+  add("snapshot", "Take a snapshot on every coordinator", &Snapshot);
+  add("digest", "Compare the digests of the coordinators' data to detect divergence", &Digest);
 }
 
 }  // namespace synod::cli

@@ -54,7 +54,7 @@ void AddHealth(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb =
       app.add_subcommand("health", "Check the ensemble, the brokers and the partitions, and say what to do");
   verb->footer(
-      "The address of any one server is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
+      "One coordinator's address is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
       "the security.protocol of --command-config (default PLAINTEXT) must respond.\n"
       "Exit codes: 0 ok; 1 warning: something is down or behind; 3 critical: something does not serve, or the state\n"
       "could not be read.\n"

@@ -19,7 +19,7 @@ namespace {
 constexpr absl::Duration kInspectionAttemptTimeout = absl::Seconds(3);
 constexpr absl::Duration kSubtreeScanTimeout = absl::Seconds(30);
 constexpr char kNoTlsMatch[] = "cannot connect to any server: ";
-constexpr char kNoInspection[] = "this server's version does not report load and sessions; upgrade it";
+constexpr char kNoInspection[] = "this coordinator's version does not report load and sessions; upgrade it";
 
 // Whether the server gave no answer. The transport's errors are in gRPC's words, so they are known by what they lack.
 bool IsUnanswered(const client::CallOutcome& outcome) {
@@ -32,7 +32,7 @@ bool IsUnanswered(const client::CallOutcome& outcome) {
 absl::Status InspectionStatus(const absl::Status& status) {
   if (absl::IsUnimplemented(status)) return absl::UnimplementedError(kNoInspection);
   if (absl::IsDeadlineExceeded(status)) return absl::UnavailableError("no response in time");
-  if (absl::IsCancelled(status)) return absl::UnavailableError("the server ended the call");
+  if (absl::IsCancelled(status)) return absl::UnavailableError("the coordinator ended the call");
   if (absl::IsResourceExhausted(status) || absl::IsUnknown(status) || absl::IsInternal(status))
     return absl::UnavailableError(status.message());
   return status;
@@ -113,7 +113,7 @@ absl::StatusOr<Reply> InspectionClient::Call(const std::string& method, Request 
     absl::Status status = InspectionStatus(outcome.status);
     if (status.ok()) {
       Reply reply;
-      if (!reply.ParseFromString(outcome.reply)) return absl::InternalError("the server sent a malformed message");
+      if (!reply.ParseFromString(outcome.reply)) return absl::InternalError("the coordinator sent a malformed message");
       if constexpr (std::is_same_v<Reply, v1::OverviewReply>) {
         if (!reply.quorum()) {
           if (!without_quorum.has_value()) {
@@ -134,7 +134,7 @@ absl::StatusOr<Reply> InspectionClient::Call(const std::string& method, Request 
   }
   if (cancelled()) return absl::CancelledError("interrupted");
   if (without_quorum.has_value()) return *std::move(without_quorum);
-  const char* lead = worst.first == 2 ? "no server answers: " : "";
+  const char* lead = worst.first == 2 ? "no coordinator answers: " : "";
   if (tls_mismatches == addresses_.size()) lead = kNoTlsMatch;
   return absl::Status(worst.second, lead + JoinServerErrors(errors));
 }

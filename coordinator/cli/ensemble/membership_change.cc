@@ -95,14 +95,14 @@ class MembershipCommand {
       }
     }
     if (!refusal.ok() && (!outcome_unknown_ || unanswered.empty())) return refusal;
-    return absl::UnavailableError("no server with a quorum answered; servers tried: " +
+    return absl::UnavailableError("no coordinator with a quorum answered; coordinators tried: " +
                                   absl::StrJoin(unanswered, ", "));
   }
 
   absl::Status TryServer(size_t server) {
     SYNOD_ASSIGN_OR_RETURN(const v1::MembersReply view, ensemble_.CurrentMembers(server));
     if (!view.has_membership())
-      return absl::UnimplementedError("this version cannot change the membership; upgrade every server first");
+      return absl::UnimplementedError("this version cannot change the membership; upgrade every coordinator first");
     const v1::MembershipInfo& membership = view.membership();
     if (membership.changing() && !membership.stalled()) {
       ShowProgress(Look());
@@ -165,8 +165,8 @@ class MembershipCommand {
       if (now - last_progress > change_.patience) {
         return absl::FailedPreconditionError(absl::StrCat(
             "the change is committed, but ",
-            behind.empty() ? "no server confirms it"
-                           : absl::StrCat("server ", behind[0].server_id(), " is still ", behind[0].state()),
+            behind.empty() ? "no coordinator confirms it"
+                           : absl::StrCat("coordinator ", behind[0].server_id(), " is still ", behind[0].state()),
             " after ", absl::FormatDuration(change_.patience), " without progress",
             behind.empty()
                 ? "; see `synod ensemble members`"
@@ -182,7 +182,7 @@ class MembershipCommand {
     std::vector<std::string> commands;
     for (const uint32_t id : change_.subjects) {
       if (roster_.contains(id)) continue;
-      absl::StrAppend(&text, "Server ", id, " was removed and no longer votes. ");
+      absl::StrAppend(&text, "Coordinator ", id, " was removed and no longer votes. ");
       const auto line = earlier_lines_.find(id);
       commands.push_back(line == earlier_lines_.end()
                              ? absl::StrCat("add ", id, " ADDRESS")
@@ -215,7 +215,7 @@ class MembershipCommand {
   void ShowProgress(const std::vector<v1::MemberInfo>& behind) {
     for (const v1::MemberInfo& member : behind) {
       if (std::exchange(told_states_[member.server_id()], member.state()) == member.state()) continue;
-      const std::string server = absl::StrCat("server ", member.server_id());
+      const std::string server = absl::StrCat("coordinator ", member.server_id());
       if (member.state() == "pending")
         Tell(absl::StrCat("waiting for ", server, " at ", member.address(), "; start it if it is not running"));
       if (member.state() == "catching up") Tell(server + " is catching up");

@@ -98,19 +98,19 @@ struct MembershipVerb {
 };
 
 constexpr char kServerOperandHelp[] =
-    "ID ADDRESS for each server, where ADDRESS is host:peerPort[:electionPort[:role]][;[clientHost:]clientPort]";
+    "ID ADDRESS for each coordinator, where ADDRESS is host:peerPort[:electionPort[:role]][;[clientHost:]clientPort]";
 
 constexpr MembershipVerb kMembershipVerbs[] = {
-    {"add", "Add servers; each votes once it has caught up", "SERVER", kServerOperandHelp, ParseAddVerb, true,
+    {"add", "Add coordinators; each votes once it has caught up", "SERVER", kServerOperandHelp, ParseAddVerb, true,
      "add 4 'host4:2888:3888;2181' 5 'host5:2888:3888;2181'"},
-    {"remove", "Remove servers; they keep running, but serve no clients", "ID", "Server IDs", ParseRemoveVerb, false,
-     "remove 4 5"},
+    {"remove", "Remove coordinators; they keep running, but serve no clients", "ID", "Server IDs", ParseRemoveVerb,
+     false, "remove 4 5"},
     {"promote", "Make observers voters", "ID", "Server IDs", ParseRoleVerb<false>, true, "promote 4"},
     {"demote", "Make voters observers", "ID", "Server IDs", ParseRoleVerb<true>, false, "demote 4"},
-    {"replace", "Swap a server for a new one with another ID, in one change", "SERVER",
-     "OLD_ID NEW_ID ADDRESS; the new server takes the role of the old one", ParseReplaceVerb, true,
+    {"replace", "Swap a coordinator for a new one with another ID, in one change", "SERVER",
+     "OLD_ID NEW_ID ADDRESS; the new coordinator takes the role of the old one", ParseReplaceVerb, true,
      "replace 3 4 'host4:2888:3888;2181'"},
-    {"set-address", "Change the addresses that servers and clients are given for a member", "SERVER",
+    {"set-address", "Change the addresses that coordinators and clients are given for a member", "SERVER",
      kServerOperandHelp, ParseSetAddressVerb, false, "set-address 3 'newhost:2888:3888;2181'"},
 };
 
@@ -134,7 +134,7 @@ void AddMembershipVerbs(CLI::App& ensemble, Environment& env, Run& run) {
     if (verb.parse == ParseAddVerb) command->add_flag("--observer", given->observer, "Add them without a vote");
     if (verb.waits_for_roles)
       command->add_flag("--no-wait", given->no_wait,
-                        "Return once the change is committed, even if a server is pending");
+                        "Return once the change is committed, even if a coordinator is pending");
     command->add_option("--wait", given->wait, "How long to wait without progress (default 10m)")->type_name("TIME");
     command->footer(std::string("Needs reconfigEnabled=true and an administrator. It is safe to run it again.\n\n"
                                 "Example:\n  synod --auth-file DATA_DIR/synod-admin.token ensemble ") +

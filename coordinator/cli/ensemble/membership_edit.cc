@@ -15,7 +15,7 @@ namespace {
 absl::Status NotListed(uint32_t id, const roster::Roster& roster) {
   const std::string ids =
       absl::StrJoin(roster, ", ", [](std::string* out, const auto& entry) { absl::StrAppend(out, entry.first); });
-  return absl::FailedPreconditionError(absl::StrCat("server ", id, " is not a member; the members are ", ids));
+  return absl::FailedPreconditionError(absl::StrCat("coordinator ", id, " is not a member; the members are ", ids));
 }
 
 roster::ServerLine CompletedFrom(const roster::ServerLine& listed, roster::ServerLine given) {
@@ -47,11 +47,11 @@ absl::StatusOr<std::vector<ServerArgument>> ParseServerArguments(const std::vect
     if (entry.second.more_addresses || entry.second.secure_client || absl::StrContains(text, ',')) {
       return absl::InvalidArgumentError(
           absl::StrCat("\"", text,
-                       "\": several addresses and secure client ports are not supported; for a server with only "
+                       "\": several addresses and secure client ports are not supported; for a coordinator with only "
                        "secureClientPort, give that as the client port"));
     }
     if (std::any_of(servers.begin(), servers.end(), [&](const ServerArgument& s) { return s.id == entry.first; }))
-      return absl::InvalidArgumentError(absl::StrCat("server ", entry.first, " is named twice"));
+      return absl::InvalidArgumentError(absl::StrCat("coordinator ", entry.first, " is named twice"));
     const bool has_role = entry.second.observer || absl::StrContains(absl::AsciiStrToLower(text), ":participant");
     servers.push_back({entry.first, entry.second, has_role});
   }
@@ -63,14 +63,14 @@ absl::Status AddServer(const ServerArgument& server, roster::Roster* roster) {
   const roster::ServerLine& listed = place->second;
   if (added) return absl::OkStatus();
   if (CompletedFrom(listed, server.line) != listed) {
-    return absl::FailedPreconditionError(absl::StrCat("server ", server.id, " is already a member, as ",
+    return absl::FailedPreconditionError(absl::StrCat("coordinator ", server.id, " is already a member, as ",
                                                       roster::MembershipLine(server.id, listed),
                                                       "; choose another ID, or use `synod ensemble set-address`"));
   }
   // The opposite is accepted: a script that adds an observer and then promotes it must be able to run again.
   if (listed.observer && server.has_role && !server.line.observer) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("server ", server.id, " is already an observer; use `synod ensemble promote ", server.id, "`"));
+    return absl::FailedPreconditionError(absl::StrCat(
+        "coordinator ", server.id, " is already an observer; use `synod ensemble promote ", server.id, "`"));
   }
   return absl::OkStatus();
 }
@@ -85,7 +85,7 @@ absl::Status SetServerAddress(const ServerArgument& server, roster::Roster* rost
   if (!roster->contains(server.id)) return NotListed(server.id, *roster);
   roster::ServerLine& listed = roster->at(server.id);
   if (server.has_role && server.line.observer != listed.observer) {
-    return absl::FailedPreconditionError(absl::StrCat("set-address does not change the role of server ", server.id,
+    return absl::FailedPreconditionError(absl::StrCat("set-address does not change the role of coordinator ", server.id,
                                                       "; use `synod ensemble promote` or `demote`"));
   }
   listed = CompletedFrom(listed, server.line);
@@ -95,7 +95,7 @@ absl::Status SetServerAddress(const ServerArgument& server, roster::Roster* rost
 absl::Status ReplaceServer(uint32_t old_id, const ServerArgument& server, roster::Roster* roster) {
   if (old_id == server.id) {
     return absl::FailedPreconditionError(absl::StrCat(
-        "the new server needs its own ID. To give server ", old_id,
+        "the new coordinator needs its own ID. To give coordinator ", old_id,
         " a new disk, start it with an empty data directory; to move it, use `synod ensemble set-address`"));
   }
   const auto old = roster->extract(old_id);

@@ -58,7 +58,7 @@ std::vector<std::string> SessionRow(const v1::SessionInfo& session) {
 // Moves the client to a server with a quorum, if there is one.
 absl::StatusOr<v1::OverviewReply> ChooseSessionServer(Environment& env, InspectionClient& client) {
   absl::StatusOr<v1::OverviewReply> overview = client.AwaitOverview();
-  if (overview.ok() && !overview->quorum()) env.Notice("no server has a quorum, so this may be out of date");
+  if (overview.ok() && !overview->quorum()) env.Notice("no coordinator has a quorum, so this may be out of date");
   return overview;
 }
 
@@ -156,7 +156,7 @@ void AddSession(CLI::App& app, Environment& env, Run& run) {
       "  synod session list\n"
       "  synod session show 0x1000000a4\n"
       "  synod session expire 0x1000000a4 --auth-file /var/lib/synod/synod-admin.token");
-  session->add_subcommand("list", "List the sessions of all servers")->callback([&env, &run] {
+  session->add_subcommand("list", "List the sessions of all coordinators")->callback([&env, &run] {
     run = [&env] { return RunSessionVerb(env, &ListAllSessions, std::nullopt); };
   });
   const auto add = [&](const char* name, const char* description, SessionVerb verb) {

@@ -114,7 +114,7 @@ void AddTop(CLI::App& app, Environment& env, Run& run) {
   verb->footer(
       "On a terminal, the keys o, r, w, b and t sort by operations, reads, writes, bytes and watches, and q quits.\n"
       "Subtrees are scanned once a minute; s scans them now, and switches their order between znodes and bytes.\n"
-      "If adminUsers is set, all but the health and the servers needs an administrator.\n"
+      "If adminUsers is set, everything but the health and the list of coordinators needs an administrator.\n"
       "Examples:\n"
       "  synod top\n"
       "  synod top --once --by writes --limit 5");

@@ -262,7 +262,7 @@ int Exporter::Finish() {
   if (end_.ephemerals > 0) env_.Notice(absl::StrCat(end_.ephemerals, " ephemeral znodes were skipped"));
   if (local_) env_.Notice("the export was read without a quorum, so acknowledged writes may be missing");
   if (!end_.consistent) {
-    env_.Notice(absl::StrCat(local_ ? "the server applied writes" : "the subtree changed",
+    env_.Notice(absl::StrCat(local_ ? "the coordinator applied writes" : "the subtree changed",
                              " during the export, so the export is not a point-in-time copy; znodes that did not "
                              "change are exact"));
   }
@@ -286,7 +286,7 @@ int Exporter::Run() {
   first_zxid_ = below->zxid;
   if (!local_ && !witness_.Start(env_, root_)) {
     return env_.Fail({client::ErrorCode::kUnavailable, client::Effect::kNotDone,
-                      "cannot watch the subtree for changes on any server"},
+                      "cannot watch the subtree for changes on any coordinator"},
                      root_);
   }
   progress_ = std::make_unique<Progress>(env_.ProgressStream(), "export " + root_, below->count + 1);

@@ -148,7 +148,7 @@ std::future<client::CallOutcome> ImportCounters::Start(std::string call) {
 }
 
 client::Result<int64_t> ImportCounters::Call(const v1::Request& request) {
-  client::Error error{client::ErrorCode::kUnavailable, client::Effect::kNotDone, "no server answered"};
+  client::Error error{client::ErrorCode::kUnavailable, client::Effect::kNotDone, "no coordinator answered"};
   for (size_t tried = 0; tried < addresses_.size(); ++tried, server_ = (server_ + 1) % addresses_.size()) {
     const std::optional<client::Result<int64_t>> result = ZxidOrErrorOf(Start(Encode(request)).get());
     if (!result.has_value()) continue;
@@ -168,7 +168,7 @@ client::Error ImportCounters::JumpZxid(int64_t source_floor) {
   jumped_to_ = zxid.ok() ? *zxid : INT64_MAX;
   if (zxid.ok() && *zxid > source_floor) return {};
   if (!zxid.ok() && !IsRefusal(zxid.error().code)) return zxid.error();
-  const char* why = "the jump needs every server upgraded and running, with a correct clock";
+  const char* why = "the jump needs every coordinator upgraded and running, with a correct clock";
   if (zxid.ok()) {
     why = "the source's zxid is ahead of the leader's clock";
   } else if (zxid.error().code == client::ErrorCode::kNoAuth) {
@@ -227,7 +227,7 @@ client::Error ImportCounters::SetStats(std::vector<ImportedStat>* stats) {
       if (!IsRefusal(error.code)) return error;
       // An older server calls an operation that it does not know a bad argument.
       if (!set_stat_works_ && (error.code == ErrorCode::kTooLarge || error.code == ErrorCode::kBadArguments)) {
-        error.message = "it needs state-machine version 5, and so every server upgraded and running";
+        error.message = "it needs state-machine version 5, and so every coordinator upgraded and running";
         set_stat_unsupported_ = error;
       }
     }
@@ -243,7 +243,7 @@ client::Error ImportCounters::StepSequence(const std::string& path, uint32_t nex
   if (missing > kSequenceStepsMax - steps_) {
     return {client::ErrorCode::kTooLarge, client::Effect::kNotDone,
             "so large a step needs ADMIN permission on the znode and state-machine version 3, which an import without "
-            "--no-zxid-jump turns on when every server is upgraded and running"};
+            "--no-zxid-jump turns on when every coordinator is upgraded and running"};
   }
   const std::string child = ChildPath(path, kCounterChild);
   while (missing > 0 && !env_.interrupted()) {

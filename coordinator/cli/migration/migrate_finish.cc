@@ -226,7 +226,7 @@ class Cutover {
     if (!absl::IsUnavailable(status)) return status;
     return absl::UnavailableError(
         absl::StrCat(status.message(), ", so ZooKeeper was not stopped. Check `synod ensemble status`, and that ",
-                     "cutting the clients off and freezing the followers leave Synod's servers and ports alone"));
+                     "cutting the clients off and freezing the followers leave Synod's coordinators and ports alone"));
   }
 
   // Lets the writes in flight commit, which they could not once the followers are frozen.

@@ -199,7 +199,7 @@ absl::StatusOr<MigrateSource> SourceFromAddresses(const std::vector<std::string>
     if (!answer.ok()) {
       errors.push_back(absl::StrCat(address, ": ", answer.status().message()));
     } else if (absl::StrContains(absl::AsciiStrToLower(answer->substr(0, answer->find('\n'))), "synod")) {
-      return absl::InvalidArgumentError(address + " is a Synod server; Synod's addresses belong in --servers");
+      return absl::InvalidArgumentError(address + " is a Synod coordinator; Synod's addresses belong in --servers");
     } else if (absl::StrContains(*answer, "Mode: standalone")) {
       return absl::FailedPreconditionError(absl::StrCat(address, ": ", kStandaloneAdvice));
     } else if (absl::StrContains(*answer, "not currently serving")) {

@@ -30,7 +30,7 @@ absl::Status MigrateTarget::CheckOneEnsemble() {
   SYNOD_ASSIGN_OR_RETURN(const BackupClient::Servers servers, backups_.FindServers());
   if (!servers.mixed) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      "--servers names servers of different ensembles; see `synod ensemble status`, and list those of one ensemble");
+      "--servers names coordinators of different ensembles; see `synod ensemble status`, and list those of one");
 }
 
 void MigrateTarget::AddCredentials(google::protobuf::RepeatedPtrField<v1::OperatorCredential>* out) const {
@@ -60,7 +60,7 @@ std::optional<absl::Status> MigrateTarget::Await(absl::Duration timeout, google:
     return reply->ParseFromString(outcome.reply) ? status : absl::InternalError(server + " sent a malformed message");
   }
   if (absl::IsUnimplemented(status))
-    return absl::UnimplementedError(server + " cannot mirror ZooKeeper; upgrade all servers of the ensemble");
+    return absl::UnimplementedError(server + " cannot mirror ZooKeeper; upgrade all coordinators of the ensemble");
   // gRPC's own limit, unlike a lack of memory or disk space, does not pass.
   if (absl::IsResourceExhausted(status) && absl::StrContains(status.message(), "larger than max")) return status;
   // Each server has its own administrator token, so a denial is final only once all have given one.

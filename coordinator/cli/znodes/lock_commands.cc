@@ -240,7 +240,7 @@ constexpr char kLockFooter[] =
     "resource,\n"
     "which should reject lower tokens.\n"
     "COMMAND is terminated before another client can acquire PATH. synod considers its session lost two thirds of\n"
-    "--session-timeout after the last response from a server. COMMAND gets SIGKILL at that deadline, and SIGTERM "
+    "--session-timeout after the last response from a coordinator. COMMAND gets SIGKILL at that deadline, and SIGTERM "
     "--grace\n"
     "earlier. It is also terminated if synod itself is killed or suspended. Processes that COMMAND leaves running are\n"
     "killed before PATH is released.\n"
@@ -250,7 +250,7 @@ constexpr char kLockFooter[] =
     "Exit codes:\n"
     "  that of COMMAND (128+N after signal N, 127 if it was not found), or\n"
     "  2     usage error\n"
-    "  3     no server could be reached\n"
+    "  3     no coordinator could be reached\n"
     "  75    the lock or leadership was lost, and COMMAND was terminated\n"
     "  76    not acquired within --timeout\n"
     "  130   Ctrl-C while waiting\n";

@@ -132,9 +132,8 @@ int Quotas(Environment& env, const QuotaOptions& o, int (*what)(Environment&, co
 }
 
 constexpr char kQuotaFooter[] =
-    "The count includes the znode and all its descendants; the bytes are the total size of their data. Exceeding a "
-    "soft\n"
-    "limit logs a warning on the servers. A write that would exceed a hard limit is rejected if the servers have\n"
+    "The count includes the znode and all its descendants; the bytes are the total size of their data. Exceeding a\n"
+    "soft limit logs a warning on the coordinators. A write that would exceed a hard limit is rejected if they have\n"
     "enforceQuota=true. Only the nearest quota at or above a znode applies to it.\n"
     "Examples:\n"
     "  synod quota set /app --count 10000 --hard-bytes 50000000\n"

@@ -94,7 +94,7 @@ int DeleteTree(Environment& env, client::BlockingClient& client, const RemoveOpt
   if (code != client::ErrorCode::kTooLarge) return env.Fail(done.error(), o.path);
   if (!o.non_atomic) {
     const std::string what =
-        absl::StrCat(o.path, " has ", Grouped(total), " znodes, more than the servers can delete atomically");
+        absl::StrCat(o.path, " has ", Grouped(total), " znodes, more than the coordinators can delete atomically");
     if (!ask) return env.Refuse(what + "; use --non-atomic to delete it in batches");
     if (!env.Confirm(what + ". Delete it in batches? Other clients may see it partly deleted."))
       return env.Refuse("nothing was deleted");
@@ -139,7 +139,7 @@ void AddRm(CLI::App& app, Environment& env, Run& run) {
   CLI::App* verb = app.add_subcommand("rm", "Same as delete; rm -R deletes a subtree");
   auto o = AddOptions(verb);
   verb->footer(
-      "With -R, the whole subtree is deleted atomically. A subtree above the servers' limit (5,000 znodes) is deleted "
+      "With -R, the whole subtree is deleted atomically. A subtree above the limit of 5,000 znodes is deleted "
       "in\n"
       "batches, but only with --non-atomic or after confirmation on a terminal.\n"
       "Examples:\n"

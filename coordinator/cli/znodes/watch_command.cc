@@ -97,7 +97,8 @@ class Watcher {
     if (auto* batch = std::get_if<Batch>(&word)) return TakeBatch(*batch);
     if (auto* gap = std::get_if<Interruption>(&word)) {
       why_ = gap->why;
-      env_.Notice("the watch was disconnected and will resume on another server without losing events: " + gap->why);
+      env_.Notice("the watch was disconnected and will resume on another coordinator without losing events: " +
+                  gap->why);
       return std::nullopt;
     }
     if (auto* lost = std::get_if<Lost>(&word)) return TakeLost(lost->oldest);
@@ -164,7 +165,7 @@ class Watcher {
     }
     env_.io.out.flush();
     const std::string from = last_.has_value() ? last_->ToString() : o_.from;
-    const std::string text = absl::StrCat("the servers no longer retain the events after cursor ", from,
+    const std::string text = absl::StrCat("the coordinators no longer retain the events after cursor ", from,
                                           ", so some events are lost. The oldest available cursor is ",
                                           oldest.ToString(), "; read the znodes again before you resume from it");
     if (env_.settings.json) {
@@ -258,9 +259,9 @@ void AddWatch(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--until", o->until, "Exit after printing all events up to this cursor");
   verb->add_option("--count", o->count, "Exit after this many events")->check(CLI::Range(1, 2'000'000'000));
   verb->footer(
-      "Each change is printed exactly once, even if a server fails. A cursor is the position of an event, like an "
+      "Each change is printed exactly once, even if a coordinator fails. A cursor is the position of an event, like an "
       "offset in\n"
-      "Kafka, and is valid on every server of the ensemble. If it is older than the events that the servers retain, "
+      "Kafka, and is valid on every coordinator of the ensemble. If it is older than the retained events, "
       "watch\n"
       "prints the oldest available cursor and exits with 1.\n"
       "Examples:\n"

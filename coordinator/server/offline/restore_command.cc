@@ -264,12 +264,12 @@ absl::StatusOr<int> RunRestore(const runtime::Arguments& arguments) {
 
 runtime::Mode RestoreMode() {
   return {"--restore BACKUP [--to-zxid ZXID | --to-time TIME] [--clone] [OPTION...] FILE",
-          "Found a new ensemble from a backup file or an archive directory. Run it on one stopped server; the\n"
+          "Found a new ensemble from a backup file or an archive directory. Run it on one stopped coordinator; the\n"
           "others join with empty data directories. Old data is moved aside. Upgrade the brokers first.\n"
           "--to-zxid and --to-time (RFC 3339) stop the replay of an archive. --clone makes an unrelated copy.\n"
           "OPTION is one of:\n"
           "  --dry-run              verify and print the plan, but change nothing\n"
-          "  --old-servers-stopped  confirm that the old servers are shut down, if FILE has other voters\n"
+          "  --old-servers-stopped  confirm that the old coordinators are shut down, if FILE has other voters\n"
           "  --fence-wait DURATION  wait this long before serving (default: maxSessionTimeout)\n"
           "  --counter-gap N        advance versions and sequence counters by N (default: 100000 + 100 per second)\n"
           "  --min-zxid ZXID        continue above this zxid, if the clock gives a lower one",
@@ -278,7 +278,7 @@ runtime::Mode RestoreMode() {
 
 runtime::Mode RecoverMode() {
   return {"--recover [--accept-data-loss] [OPTION...] FILE",
-          "Found a new ensemble from the data of this stopped server, after a majority was lost for good.\n"
+          "Found a new ensemble from the data of this stopped coordinator, after a majority was lost for good.\n"
           "Choose the survivor whose --dry-run prints the highest term and index. --accept-data-loss recovers a\n"
           "damaged log up to the damage. OPTION is as for --restore.",
           RecoverFlags(), RunRestore};

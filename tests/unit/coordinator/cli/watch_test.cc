@@ -101,7 +101,7 @@ TEST_F(WatchTest, SaysWhatIsWrong) {
   EXPECT_EQ(Synod({"watch", "/a", "--until", "1-2-3"}), 2);
   for (auto& server : servers_) server->Stop();
   EXPECT_EQ(Synod({"--timeout", "300ms", "watch", "/a"}), 3);
-  EXPECT_THAT(err_, HasSubstr("no server responded"));
+  EXPECT_THAT(err_, HasSubstr("no coordinator responded"));
 }
 
 // ---- lock, elect ----
