@@ -9,7 +9,7 @@ from kafka.structs import OffsetAndMetadata
 
 from tests.console.api import TOKEN, WRITE, alone, check, equal, main
 from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
-from tests.console.transactional import Producer
+from tests.harness.transactional import Producer
 
 HTML = "<img src=x onerror=alert(1)>"
 GROUP = f"{HTML}/a&b=c"

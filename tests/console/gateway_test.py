@@ -8,7 +8,7 @@ import sys
 import time
 
 from tests.console.api import SPEC_FILE, TOKEN, WRITE, Api, alone, check, equal, eventually, main, operations, run
-from tests.security.pki import Authority
+from tests.harness.pki import Authority
 
 LEVELS = ["off", "status", "read", "write"]
 OPERATIONS = [(method, path, operation["x-access"]) for method, path, operation in operations()]

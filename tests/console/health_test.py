@@ -19,7 +19,7 @@ import kafka
 
 from tests import BIN
 from tests.console.api import Api, alone, check, equal, eventually, main, run
-from tests.security.pki import Authority
+from tests.harness.pki import Authority
 
 SECONDS = 60
 

@@ -8,7 +8,7 @@ import types
 
 from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
 from tests.console.topics_test import SECONDS, client_options, commit, consumer, create, produce, synod, until
-from tests.console.transactional import Producer
+from tests.harness.transactional import Producer
 
 COUNT = 3000
 

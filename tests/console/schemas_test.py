@@ -15,7 +15,7 @@ from tests.console.api import WRITE, Api, check, equal, main, run
 from tests.console.browser import Browser, Keys, checked
 from tests.console.schema_registry import LOGIN, Registry
 from tests.console.topics_test import create, produce
-from tests.security.pki import Authority
+from tests.harness.pki import Authority
 
 WRITTEN = {
     "avro": ['{"id":4611686018427387905,"amount":"-12345678901234567890.05","state":"PAID","address":{"city":"Zürich"},'

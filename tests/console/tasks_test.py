@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.console.api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
 from tests.console.browser import Browser, Keys, checked
 from tests.console.topics_test import SECONDS, create, until
-from tests.console.transactional import Producer
+from tests.harness.transactional import Producer
 
 BROKERS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",
            "auto.leader.rebalance.enable": "false", "synod.disconnect.grace.ms": 1000}

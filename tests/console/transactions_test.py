@@ -5,8 +5,8 @@ import sys
 
 from tests.console.api import check, equal, eventually, main, run
 from tests.console.topics_test import SECONDS, create, read_tail, until, values, with_brokers
-from tests.console.transactional import Producer
 from tests.harness.servers import page
+from tests.harness.transactional import Producer
 
 
 def setup(site):

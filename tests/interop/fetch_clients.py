@@ -8,9 +8,8 @@ import functools
 import sys
 
 from tests import CLIENTS
-from tests.harness import java, registries
+from tests.harness import drivers, java, registries
 from tests.harness.report import EnsembleError, Unavailable
-from tests.interop.kafka import drivers
 from tests.migration import link_sites, zookeepers
 
 # The newest releases. The other suites of the Python client use Debian's, which are the oldest that it supports.

@@ -11,11 +11,11 @@ import time
 
 from kazoo.exceptions import ConnectionLoss
 
+from tests.harness import pki
 from tests.migration.cutover import freeze
 from tests.migration.cutover_test import UNDONE, Move, Terminal, Writer, then
 from tests.migration.trees import connected
 from tests.migration.zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, SUPER, check, equal, eventually, four_letters, main
-from tests.security import pki
 
 JAAS = """QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_peer="secret"; };
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="peer" password="secret"; };

@@ -17,8 +17,8 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from tests import BIN
 from tests.harness.java import probe
+from tests.harness.proxy import Proxy
 from tests.migration.cutover import Hook, freeze
-from tests.migration.proxy import Proxy
 from tests.migration.trees import assert_same, connect, connected, fill, picture
 from tests.migration.zookeepers import (
     DEADLINE_SECONDS,

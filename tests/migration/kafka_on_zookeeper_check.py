@@ -12,9 +12,9 @@ import sys
 import time
 
 from tests import BIN
+from tests.harness.proxy import Proxy
 from tests.migration.apache_kafka import Clients, KafkaBroker, check_load, class_path, wait_for
 from tests.migration.cutover import Hook
-from tests.migration.proxy import Proxy
 from tests.migration.trees import connected
 from tests.migration.zookeepers import SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
 

@@ -12,14 +12,14 @@ from collections import Counter
 import pytest
 
 from tests import BIN, CLIENTS, ROOT
+from tests.harness import drivers
 from tests.harness.java import JAVA
+from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.registries import java_class_path
 from tests.harness.servers import Process
-from tests.interop.kafka import drivers
 from tests.migration.link_sites import KAFKA, PASSWORD, SCRAM, KafkaSite, SynodSite, synod, wait
 from tests.migration.load import Load, librdkafka
-from tests.security.kafka_wire import Connection, errors
 
 FULL = os.environ.get("SYNOD_LINK_KAFKA")
 KILLED_NODES = (1, 2) if FULL else (1,)

@@ -5,11 +5,11 @@ from pathlib import Path
 
 from tests import BIN, CLIENTS, ROOT
 from tests.harness.brokers import Brokers
+from tests.harness.drivers import Kcat
 from tests.harness.java import JAVA
 from tests.harness.registries import java_class_path
 from tests.harness.report import equal, eventually
 from tests.harness.servers import Process, write_config
-from tests.interop.kafka.drivers import Kcat
 
 KAFKA = "4.4.0"
 PATIENCE = 120

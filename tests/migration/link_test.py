@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from tests import BIN
+from tests.harness.drivers import Refused
+from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.servers import page
-from tests.interop.kafka.drivers import Refused
 from tests.migration.link_sites import SynodSite, wait
-from tests.security.kafka_wire import Connection, errors
 
 QUICK = {"synod.link.sync.interval.ms": 200}
 POLICY_VIOLATION = 44

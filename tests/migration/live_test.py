@@ -5,6 +5,7 @@ import signal
 import sys
 from pathlib import Path
 
+from tests.harness import pki
 from tests.migration import trees
 from tests.migration.mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
 from tests.migration.zookeepers import (
@@ -18,7 +19,6 @@ from tests.migration.zookeepers import (
     eventually,
     main,
 )
-from tests.security import pki
 
 SYNOD = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
 

@@ -4,7 +4,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from tests import BIN
-from tests.interop.kafka import drivers
+from tests.harness import drivers
 from tests.migration.link_sites import wait
 
 

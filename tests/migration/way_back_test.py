@@ -9,7 +9,7 @@ from kazoo.client import KazooState
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_digest_acl
 
-from tests.migration.proxy import Proxy
+from tests.harness.proxy import Proxy
 from tests.migration.trees import Load, assert_same, connect, connected, create_container, create_ttl, fill, picture
 from tests.migration.zookeepers import (
     DEBIAN,

@@ -7,11 +7,11 @@ from pathlib import Path
 from typing import Any
 
 from tests import BIN
+from tests.harness.drivers import Kcat
 from tests.harness.hosts import DEADLINE_SECONDS, Site, check, equal, eventually
-from tests.interop.kafka.drivers import Kcat
+from tests.harness.kafka_wire import Connection, errors
 from tests.interop.kafka.streams import Writer
 from tests.operations.loop_disk import LoopDisk
-from tests.security.kafka_wire import Connection, errors
 
 BROKERS = (1, 2, 3)
 # Topics of one partition, and their replicas. The letter is the log directory, and the digit the preferred leader.

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.harness import drivers
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.interop.kafka import drivers
 from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
 from tests.operations.loop_disk import LoopDisk
 from tests.operations.machines import enter_namespace

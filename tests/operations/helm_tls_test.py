@@ -6,9 +6,9 @@ import sys
 from pathlib import Path
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.pki import Authority
 from tests.operations.machines import helm, set_up_system
 from tests.operations.pods import DOMAIN, NAMES, Release, render
-from tests.security.pki import Authority
 
 # The names that docs/kubernetes.md asks for.
 HOSTS = [f"{name}.{DOMAIN}" for role in ("coordinator", "broker") for name in (f"*.synod-{role}-headless", f"synod-{role}")]

@@ -7,8 +7,8 @@ import signal
 import sys
 from pathlib import Path
 
+from tests.harness.drivers import Kcat
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.interop.kafka.drivers import Kcat
 
 BROKERS = (1, 2, 3)
 PARTITIONS = (0, 1)

@@ -6,9 +6,9 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.console.transactional import Producer
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.migration.proxy import Proxy
+from tests.harness.proxy import Proxy
+from tests.harness.transactional import Producer
 
 PAUSES = int(os.environ.get("SYNOD_PAUSES", "24"))
 PAUSE_SECONDS, PERIOD_SECONDS = 3, 5

@@ -9,13 +9,13 @@ import sys
 import time
 
 from tests import BUILD
+from tests.harness import drivers
+from tests.harness.garage import SECRET, Garage
 from tests.harness.hosts import check, equal, main
 from tests.harness.servers import Process
-from tests.interop.kafka import drivers
 from tests.migration.link_sites import Cluster, wait
 from tests.migration.load import Load, librdkafka
 from tests.operations import runbook
-from tests.operations.garage import SECRET, Garage
 from tests.operations.runbook import Fleet
 
 STORE = "s3://backups/prod --store-config /etc/synod/store.properties"

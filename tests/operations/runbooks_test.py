@@ -9,8 +9,8 @@ import sys
 from kazoo.client import KazooClient
 
 from tests import ROOT
-from tests.console.transactional import Producer
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.transactional import Producer
 from tests.operations import runbook
 from tests.operations.machines import UID
 from tests.operations.runbook import Fleet

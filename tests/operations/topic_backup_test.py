@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from tests import BIN
+from tests.harness import drivers
+from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
-from tests.interop.kafka import drivers
 from tests.migration.link_sites import SynodSite, synod, wait
 from tests.migration.load import librdkafka
 from tests.operations.restoring import flip_byte
-from tests.security.kafka_wire import Connection, errors
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 

@@ -8,10 +8,12 @@ import sys
 import grpc
 from google.protobuf.descriptor import FieldDescriptor
 
+from tests.harness import wire
+from tests.harness.coordinator_clients import ZooKeeper
+from tests.harness.grpc_client import protos
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, main
+from tests.harness.kafka_wire import varint
 from tests.overload.request_costs import FULL, ONLY, Costs
-from tests.security.coordinator_clients import ZooKeeper, protos, wire
-from tests.security.kafka_wire import varint
 
 # Reads go to a znode with much data and many children, and writes to another. Distinct paths differ in these zeros.
 NUMBER = b"00000"

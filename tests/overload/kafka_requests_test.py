@@ -8,8 +8,8 @@ import struct
 import sys
 
 from tests.harness.hosts import check, equal, eventually, main
+from tests.harness.kafka_wire import APIS, Codec, Connection, batch, default_of, errors
 from tests.overload.request_costs import CLOSED, FULL, ONLY, Costs
-from tests.security.kafka_wire import APIS, Codec, Connection, batch, default_of, errors
 
 TOPICS = 2000 if FULL else 20
 PARTITIONS = 200  # of the topic "big"

@@ -12,10 +12,10 @@ import pytest
 
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
+from tests.harness.pki import Authority
 from tests.harness.pytest_suite import run_pytest
 from tests.python.support import root, running_site, site  # noqa: F401
 from tests.security.cli_support import start_tls_ensemble
-from tests.security.pki import Authority
 
 from grpc.aio._call import StreamStreamCall  # isort: skip
 import synod  # isort: skip

@@ -14,8 +14,8 @@ import pytest
 
 from tests import BIN, BUILD
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
+from tests.harness.proxy import Proxy
 from tests.harness.pytest_suite import run_pytest
-from tests.migration.proxy import Proxy
 from tests.python.support import SOURCES, site  # noqa: F401
 
 import synod  # isort: skip

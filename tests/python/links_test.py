@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
+from tests.harness.pki import Authority
 from tests.harness.pytest_suite import run_pytest
 from tests.python.relay import Relay
 from tests.python.support import root, server, site  # noqa: F401
-from tests.security.pki import Authority
 
 import grpc  # isort: skip
 import synod  # isort: skip

@@ -11,9 +11,9 @@ import pytest
 
 from tests import ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, run
+from tests.harness.pki import Authority
 from tests.harness.pytest_suite import run_pytest
 from tests.python.support import site  # noqa: F401
-from tests.security.pki import Authority
 
 import synod  # isort: skip
 

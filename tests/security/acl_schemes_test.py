@@ -5,7 +5,7 @@ import sys
 from kazoo.exceptions import BadArgumentsError, InvalidACLError, NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
 
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.zookeeper_sasl import digest, digest_server, kazoo, raises
 
 ALICE = digest("alice", "secret")

@@ -9,8 +9,10 @@ import socket
 import sys
 from pathlib import Path
 
-from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, audit_lines, await_audit, digest_id, fetch, wire
-from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.harness import wire
+from tests.harness.coordinator_clients import Caller, ZooKeeper, audit_lines, await_audit, digest_id, fetch
+from tests.harness.grpc_client import Grpc
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
 
 ON = {"audit.enable": "true", "reconfigEnabled": "false"}  # a server that cannot grow starts sooner
 ALICE, ADMIN = Caller("alice:a password"), Caller(TOKEN)

@@ -9,23 +9,12 @@ import sys
 from pathlib import Path
 
 from tests import ROOT
+from tests.harness import wire
+from tests.harness.coordinator_clients import ANONYMOUS, Caller, ZooKeeper, ask, audit_lines, await_audit, digest_id, encoded, fetch
+from tests.harness.grpc_client import Grpc, protos
+from tests.harness.hosts import check, equal, main
+from tests.harness.pki import Authority
 from tests.security import kafka_site
-from tests.security.coordinator_clients import (
-    ANONYMOUS,
-    Caller,
-    Grpc,
-    ZooKeeper,
-    ask,
-    audit_lines,
-    await_audit,
-    digest_id,
-    encoded,
-    fetch,
-    protos,
-    wire,
-)
-from tests.security.harness import check, equal, main
-from tests.security.pki import Authority
 
 # The callers, from the weakest. A row's level is the first caller that is admitted.
 NOBODY, WRONG, USER, ADMIN = range(4)

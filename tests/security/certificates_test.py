@@ -8,12 +8,12 @@ import sys
 
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.pki import STORE_PASSWORD, Authority, Certificate
 from tests.security import kafka_site as brokers
 from tests.security import peer_support as peers
 from tests.security.cli_support import start_tls_ensemble, write
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.security.peer_support import put
-from tests.security.pki import STORE_PASSWORD, Authority, Certificate
 from tests.security.tls_clients import Session, connect, logs, replace, stores
 
 SECURE = 22281

@@ -5,10 +5,10 @@ import sys
 from pathlib import Path
 from unittest import mock
 
+from tests.harness.coordinator_clients import digest_id
+from tests.harness.hosts import check, equal, main, run
+from tests.harness.pki import LOOPBACK, STORE_PASSWORD, Certificate
 from tests.security import kafka_site
-from tests.security.coordinator_clients import digest_id
-from tests.security.harness import check, equal, main, run
-from tests.security.pki import LOOPBACK, STORE_PASSWORD, Certificate
 
 
 def report(host, *words, code=0):

@@ -3,13 +3,13 @@ import os
 import subprocess
 import sys
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, main, run
+from tests.harness.pki import Authority
 from tests.security import cli_support, kafka_site
 from tests.security.cli_support import TIMEOUT, fails, write
-from tests.security.harness import DEADLINE_SECONDS, check, equal, main, run
 from tests.security.identity_provider import CLIENT_SECRET, IdentityProvider
 from tests.security.kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry
 from tests.security.kerberos_realm import Realm
-from tests.security.pki import Authority
 
 
 def certificates_of_synod_certs(site):

@@ -1,7 +1,7 @@
 """Ensembles that speak only TLS, and the command line's options for them."""
 import os
 
-from tests.security.harness import DEADLINE_SECONDS, check, eventually, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually, run
 
 # Generous, because a machine under load may take seconds for a handshake. A refusal must not wait for it.
 TIMEOUT = ("--timeout", "60s")

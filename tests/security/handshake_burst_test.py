@@ -4,9 +4,9 @@ import sys
 
 from kazoo.client import KazooClient
 
-from tests.security.harness import DEADLINE_SECONDS, equal, main
+from tests.harness.hosts import DEADLINE_SECONDS, equal, main
+from tests.harness.pki import Authority
 from tests.security.peer_support import issue_for, quorum, start
-from tests.security.pki import Authority
 from tests.security.tls_clients import SteppedClient
 
 CLIENTS = 2000

@@ -7,8 +7,8 @@ import sys
 import time
 from pathlib import Path
 
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.pki import Authority
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.pki import Authority
 from tests.security.tls_clients import SteppedClient, connect, curl, logs, replace, stores, until_closed
 
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"

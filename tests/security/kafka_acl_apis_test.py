@@ -4,13 +4,11 @@ import json
 import os
 import sys
 
-from tests.security import kafka_site
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.security.kafka_acl_site import (
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.kafka_requests import (
     DENIALS,
     EVERY_ACL,
     OPERATIONS,
-    connect,
     create_topics,
     creation,
     fetch_request,
@@ -19,10 +17,11 @@ from tests.security.kafka_acl_site import (
     produce,
     produce_request,
     revoke,
-    start,
     wait_for_coordinator,
 )
-from tests.security.kafka_wire import APIS, batch, errors
+from tests.harness.kafka_wire import APIS, batch, errors
+from tests.security import kafka_site
+from tests.security.kafka_acl_site import connect, start
 
 OPEN = {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeDelegationToken"}
 # These filter their answers and deny nothing; the tests of filtering cover them.

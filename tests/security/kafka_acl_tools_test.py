@@ -4,11 +4,12 @@ import os
 import subprocess
 import sys
 
+from tests.harness import drivers
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.kafka_requests import DENIALS, create_topics, grant, listed
 from tests.harness.report import raises
-from tests.interop.kafka import drivers
 from tests.security import kafka_site
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.security.kafka_acl_site import DENIALS, connect, create_topics, grant, listed, start
+from tests.security.kafka_acl_site import connect, start
 
 
 def client_properties(site, user):

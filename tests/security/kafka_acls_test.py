@@ -4,23 +4,11 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.kafka_requests import DENIALS, EVERY_ACL, create_topics, creation, filter_of, grant, listed, produce, revoke
+from tests.harness.kafka_wire import errors
 from tests.security import kafka_site
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.kafka_acl_site import (
-    DENIALS,
-    EVERY_ACL,
-    connect,
-    create_topics,
-    creation,
-    filter_of,
-    grant,
-    listed,
-    produce,
-    revoke,
-    settings,
-    start,
-)
-from tests.security.kafka_wire import errors
+from tests.security.kafka_acl_site import connect, settings, start
 
 DENIED = {DENIALS["Topic"]}
 INVALID_REQUEST, POLICY_VIOLATION, SECURITY_DISABLED = 42, 44, 54

@@ -8,8 +8,8 @@ import unittest.mock
 
 import kafka
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
 from tests.harness.java import JAVA, kafka_class_path, probe
-from tests.security.harness import DEADLINE_SECONDS, check, eventually
 from tests.security.kafka_site import OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, password_entry, password_of
 
 

@@ -4,12 +4,12 @@ import os
 import sys
 import unittest.mock
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.harness.java import KAFKA_VERSIONS
+from tests.harness.pki import Authority
 from tests.security import kafka_site as brokers
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.security.kafka_clients import Credentials, Java, KafkaPython, Kcat, refusal
 from tests.security.kerberos_realm import Realm
-from tests.security.pki import Authority
 
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", "GSSAPI")
 TOPIC = "logins"

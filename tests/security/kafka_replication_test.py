@@ -11,11 +11,11 @@ import unittest.mock
 
 import kafka
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.pki import Authority
 from tests.security import kafka_site as brokers
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.security.kafka_clients import Credentials, KafkaPython, Kcat
 from tests.security.kerberos_realm import Realm
-from tests.security.pki import Authority
 
 TOPIC = "replicated"
 PLAINTEXT = Credentials("PLAINTEXT")

@@ -8,9 +8,9 @@ import sys
 import time
 from unittest import mock
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.pki import Authority
 from tests.security import kafka_site as brokers
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.pki import Authority
 
 METADATA, HANDSHAKE, API_VERSIONS, AUTHENTICATE = 3, 17, 18, 36
 UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, SASL_AUTHENTICATION_FAILED = 33, 34, 58

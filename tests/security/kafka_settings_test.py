@@ -6,11 +6,11 @@ import sys
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.kafka_requests import create_topics, fetch_request, produce
+from tests.harness.kafka_wire import Connection, errors
+from tests.harness.pki import STORE_PASSWORD, Authority
 from tests.security import kafka_site
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.kafka_acl_site import create_topics, fetch_request, produce
-from tests.security.kafka_wire import Connection, errors
-from tests.security.pki import STORE_PASSWORD, Authority
 
 BROKER, LOGGER = 4, 8
 LEADER_NOT_AVAILABLE, INVALID_CONFIG, INVALID_REQUEST, THROTTLING_QUOTA_EXCEEDED = 5, 40, 42, 89

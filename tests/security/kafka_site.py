@@ -10,8 +10,8 @@ import time
 import jwt
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests.security.harness import DEADLINE_SECONDS, eventually
-from tests.security.pki import STORE_PASSWORD
+from tests.harness.hosts import DEADLINE_SECONDS, eventually
+from tests.harness.pki import STORE_PASSWORD
 
 # Each listener is named after its protocol.
 LISTENERS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")

@@ -5,8 +5,8 @@ import socket
 import subprocess
 from pathlib import Path
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
 from tests.harness.servers import free_ports
-from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 
 def _program(name):

@@ -9,10 +9,10 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from kafka import KafkaProducer
 
-from tests.security import pki
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness import pki
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.sasl_wire import Connection, sasl_listener, sasl_port
 from tests.security.identity_provider import AUDIENCE, CLIENT_SECRET, LOGIN_MODULE, IdentityProvider, SigningKey, base64url
-from tests.security.sasl_wire import Connection, sasl_listener, sasl_port
 
 BACKOFF_MAX = "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"
 

@@ -4,7 +4,7 @@ import re
 import socket
 import struct
 
-from tests.security.harness import DEADLINE_SECONDS, eventually
+from tests.harness.hosts import DEADLINE_SECONDS, eventually
 
 HELLO, REFUSED, LINEAGE, PROBE = 1, 3, 30, 31
 

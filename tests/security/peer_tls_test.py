@@ -12,7 +12,8 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
 
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.pki import Authority
 from tests.security.peer_support import (
     HELLO,
     LINEAGE,
@@ -31,7 +32,6 @@ from tests.security.peer_support import (
     tls_metric,
     wait_for_log,
 )
-from tests.security.pki import Authority
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -3,8 +3,10 @@
 import json
 import sys
 
-from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, digest_id, encoded, fetch, wire
-from tests.security.harness import TOKEN, check, equal, main
+from tests.harness import wire
+from tests.harness.coordinator_clients import Caller, ZooKeeper, digest_id, encoded, fetch
+from tests.harness.grpc_client import Grpc
+from tests.harness.hosts import TOKEN, check, equal, main
 
 OWNER = Caller("owner:a password")
 PRIVATE = ((wire.ALL, "digest", digest_id(OWNER.password)),)

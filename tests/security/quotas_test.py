@@ -7,8 +7,8 @@ import time
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.security.sasl_wire import PLAIN_MODULE, Connection, sasl_listener, sasl_port, string
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.sasl_wire import PLAIN_MODULE, Connection, sasl_listener, sasl_port, string
 
 TOPIC = "metered"
 ONE_PARTITION = struct.pack(">i", 1) + string(TOPIC) + struct.pack(">ii", 1, 0)

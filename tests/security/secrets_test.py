@@ -12,10 +12,12 @@ from pathlib import Path
 from kafka import KafkaAdminClient
 from kafka.admin import ConfigResource, ConfigResourceType
 
+from tests.harness import wire
+from tests.harness.coordinator_clients import Caller, ZooKeeper, ask, await_audit, digest_id, encoded, fetch
+from tests.harness.grpc_client import Grpc
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, main, run
+from tests.harness.pki import STORE_PASSWORD, Authority
 from tests.security import kafka_site, zookeeper_sasl
-from tests.security.coordinator_clients import Caller, Grpc, ZooKeeper, ask, await_audit, digest_id, encoded, fetch, wire
-from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, main, run
-from tests.security.pki import STORE_PASSWORD, Authority
 
 SECRET = "Zq7planted"
 ADMIN = Caller(TOKEN)

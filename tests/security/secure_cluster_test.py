@@ -5,8 +5,8 @@ import subprocess
 import sys
 
 from tests import BIN, ROOT
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.harness.java import JVM_OPTIONS
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main
 
 CLUSTER = os.path.join(ROOT, "scripts", "cluster.sh")
 # Debian's zookeeper.jar does not list all parts of Netty that TLS needs.

@@ -7,9 +7,9 @@ import sys
 from kazoo.client import KazooClient
 from kazoo.security import make_acl
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, main
 from tests.harness.java import JAVA, JVM_OPTIONS, probe
-from tests.security.harness import DEADLINE_SECONDS, check, equal, main
-from tests.security.pki import STORE_PASSWORD, Authority
+from tests.harness.pki import STORE_PASSWORD, Authority
 from tests.security.tls_clients import Grpc, logs, replace
 
 LIMITED = ["timeout", str(2 * DEADLINE_SECONDS)]  # so that a read from a client that hangs ends

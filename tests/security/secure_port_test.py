@@ -9,9 +9,10 @@ import sys
 import grpc
 from kazoo.client import KazooClient
 
-from tests.security.harness import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
-from tests.security.pki import Authority
-from tests.security.tls_clients import Grpc, Session, connect, identities, logs, replace, stores, until_closed, wire, word
+from tests.harness import wire
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.harness.pki import Authority
+from tests.security.tls_clients import Grpc, Session, connect, identities, logs, replace, stores, until_closed, word
 
 NO_AUTH, AUTH_FAILED, AUTHENTICATION_REQUIRED = -102, -115, -124
 SECURE, LOCAL = 22281, "ip:127.0.0.1"

@@ -11,8 +11,8 @@ import grpc
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests import ROOT
-from tests.interop.conformance import wire
-from tests.security.harness import DEADLINE_SECONDS, check, eventually
+from tests.harness import wire
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
 
 WHO_AM_I, AUTH = 107, 100
 

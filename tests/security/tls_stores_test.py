@@ -4,8 +4,9 @@ import signal
 import subprocess
 import sys
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.harness.java import JAVA, probe
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.pki import STORE_PASSWORD, Authority, Certificate
 from tests.security.peer_support import (
     PROBE,
     answer,
@@ -20,7 +21,6 @@ from tests.security.peer_support import (
     tls_metric,
     wait_for_log,
 )
-from tests.security.pki import STORE_PASSWORD, Authority, Certificate
 
 SUBJECT = r"CN=a\, b\+c\=d,1.2.840.113549.1.9.1=x@example.org,OU=\#1+UID=u,O=\ padded\ ,DC=example"
 

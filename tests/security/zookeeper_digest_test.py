@@ -14,9 +14,9 @@ from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
 from puresasl.client import SASLClient
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.harness.java import JAVA
-from tests.security.harness import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.security.pki import Authority
+from tests.harness.pki import Authority
 from tests.security.tls_clients import logs, stores
 from tests.security.zookeeper_sasl import (
     AUTH_FAILED,

@@ -7,7 +7,7 @@ import gssapi
 from kazoo.exceptions import NoAuthError
 from kazoo.security import CREATOR_ALL_ACL
 
-from tests.security.harness import check, equal, main, run
+from tests.harness.hosts import check, equal, main, run
 from tests.security.kerberos_realm import Realm
 from tests.security.zookeeper_sasl import (
     AUTH_FAILED,

@@ -9,8 +9,8 @@ import subprocess
 from kazoo.client import KazooClient
 from kazoo.exceptions import AuthFailedError, ConnectionClosedError
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
 from tests.harness.java import JAVA, JVM_OPTIONS, probe
-from tests.security.harness import DEADLINE_SECONDS, check, eventually
 
 PROVIDER = {"authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"}
 DIGEST_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required"

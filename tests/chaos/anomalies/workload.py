@@ -11,10 +11,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests import CLIENTS
 from tests.chaos.anomalies.checker import Transaction, find_anomalies
-from tests.harness import registries
+from tests.harness import drivers, registries
 from tests.harness.report import check
 from tests.interop.fetch_clients import SERIALIZERS
-from tests.interop.kafka import drivers
 
 registries.python_packages(SERIALIZERS, CLIENTS / "serializers")
 sys.path.insert(0, str(CLIENTS / "serializers"))

@@ -1,5 +1,5 @@
 """One method per request type, each with a text that tells what was asked and a reader for the reply's record."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.connection import Connection
 
 

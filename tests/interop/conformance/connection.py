@@ -7,7 +7,7 @@ import contextlib
 import socket
 import time
 
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.transcript import Zxid
 
 ANSWER_SECONDS = 8

@@ -3,7 +3,7 @@ import re
 import time
 
 from tests.harness import servers
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import Client
 from tests.interop.conformance.transcript import Trace
 

@@ -10,7 +10,7 @@ from tests import module_command
 from tests.harness.ensemble import Ensemble, Scratch, arguments
 from tests.harness.report import Report, check, equal
 from tests.interop.hostile import raw
-from tests.interop.conformance import wire
+from tests.harness import wire
 
 IDLE_CLIENTS, IDLE_PROCESSES = 20000, 3
 FRAME_MAX = 1048575  # jute.maxbuffer

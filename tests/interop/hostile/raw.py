@@ -4,7 +4,7 @@ import struct
 import threading
 import time
 
-from tests.interop.conformance import wire
+from tests.harness import wire
 
 SET_DATA, GET_DATA, CREATE, PING = wire.SET_DATA, wire.GET_DATA, wire.CREATE, wire.PING
 

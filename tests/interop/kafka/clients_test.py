@@ -18,8 +18,8 @@ from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
-from tests.interop.kafka import drivers
-from tests.interop.kafka.drivers import CODECS, Refused
+from tests.harness import drivers
+from tests.harness.drivers import CODECS, Refused
 
 RECORDS = 12
 # Kafka's numbers.

@@ -12,11 +12,11 @@ import subprocess
 import sys
 
 from tests import BIN
+from tests.harness import drivers
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 from tests.harness.servers import page
-from tests.interop.kafka import drivers
 from tests.interop.kafka.streams import Writer
 
 GROUP, TOPIC, PARTITIONS, RATE, SECONDS = "g", "work", 6, 100, 120

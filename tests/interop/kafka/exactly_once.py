@@ -2,9 +2,9 @@
 import collections
 import os
 
+from tests.harness import drivers
 from tests.harness.java import JAVA
 from tests.harness.report import check, equal, eventually
-from tests.interop.kafka import drivers
 from tests.interop.kafka.streams import Stream
 
 INPUT, PARTITIONS, KEYS = "input", 3, 5

@@ -19,7 +19,7 @@ from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
-from tests.interop.kafka.drivers import JAVA_VERSIONS, Driver, java
+from tests.harness.drivers import JAVA_VERSIONS, Driver, java
 from tests.interop.kafka.streams import Follower, Writer
 
 TOPIC, PARTITIONS = "numbers", 6

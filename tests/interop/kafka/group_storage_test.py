@@ -8,10 +8,10 @@ from kazoo.client import KazooClient
 
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
+from tests.harness.kafka_requests import wait_for_coordinator
+from tests.harness.kafka_wire import Connection, errors
 from tests.harness.report import Report, check, equal, eventually
 from tests.harness.servers import page
-from tests.security.kafka_acl_site import wait_for_coordinator
-from tests.security.kafka_wire import Connection, errors
 
 OFFSETS = "__consumer_offsets"
 PARTITIONS = 200

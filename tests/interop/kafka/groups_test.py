@@ -14,7 +14,7 @@ from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
-from tests.interop.kafka.drivers import Driver
+from tests.harness.drivers import Driver
 from tests.interop.kafka.streams import Member, Writer
 
 TOPIC, PARTITIONS, RATE = "work", 6, 600

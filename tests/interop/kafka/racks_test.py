@@ -5,9 +5,9 @@ import sys
 
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
+from tests.harness.kafka_requests import create_topics, produce
+from tests.harness.kafka_wire import Connection
 from tests.harness.report import Report, equal, eventually
-from tests.security.kafka_acl_site import create_topics, produce
-from tests.security.kafka_wire import Connection
 
 SELECTOR = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
 DEADLINE_SECONDS = 60

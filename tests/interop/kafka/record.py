@@ -16,7 +16,7 @@ from tests import ROOT
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 
-from tests.interop.kafka import drivers
+from tests.harness import drivers
 
 OUT = os.path.join(ROOT, "tests", "unit", "broker", "protocol", "recorded")
 LONGEST = 1500

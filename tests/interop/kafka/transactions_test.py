@@ -11,12 +11,13 @@ import subprocess
 import sys
 import time
 
+from tests.harness import drivers
 from tests.harness.brokers import Brokers
+from tests.harness.drivers import JAVA_VERSIONS, Driver, Kcat, Refused, TransactionalProducer
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually, raises
 from tests.harness.servers import read_log
-from tests.interop.kafka import drivers, exactly_once
-from tests.interop.kafka.drivers import JAVA_VERSIONS, Driver, Kcat, Refused, TransactionalProducer
+from tests.interop.kafka import exactly_once
 from tests.interop.kafka.exactly_once import TIMEOUT
 
 INVALID_TRANSACTION_TIMEOUT = 50

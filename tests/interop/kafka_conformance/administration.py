@@ -1,6 +1,6 @@
 """Scenarios about the cluster, topics, settings, ACLs, quotas and credentials."""
+from tests.harness.kafka_requests import creation, filter_of
 from tests.interop.kafka_conformance.session import SOFTWARE, UNKNOWN_ID, covers
-from tests.security.kafka_acl_site import creation, filter_of
 
 TOPIC, BROKER, LOGGER, CLIENT_METRICS, GROUP = 2, 4, 8, 16, 32
 

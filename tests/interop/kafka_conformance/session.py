@@ -1,9 +1,9 @@
 """Runs the scenarios against one broker, and reduces its replies to what two brokers must agree on."""
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
+from tests.harness.kafka_requests import creation, filter_of
+from tests.harness.kafka_wire import APIS, Connection, errors
 from tests.harness.report import equal, eventually
-from tests.security.kafka_acl_site import creation, filter_of
-from tests.security.kafka_wire import APIS, Connection, errors
 
 UNKNOWN_ID, TIME = b"?" * 16, 1_700_000_000_000
 SOFTWARE = {"client_software_name": "comparison", "client_software_version": "1"}

@@ -1,5 +1,5 @@
 """ACLs and authentication (section 7; conformance tests 20, 21, 22)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import check_op
 from tests.interop.conformance.scenario import scenario
 

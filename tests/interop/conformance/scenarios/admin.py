@@ -3,7 +3,7 @@ import json
 import urllib.error
 import urllib.request
 
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 from tests.interop.conformance.scenarios.words import show_metrics
 

@@ -1,5 +1,5 @@
 """Containers and TTL nodes, with a scan every 500 ms (sections 8.5 and 8.6; conformance tests 25, 26)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import create_op
 from tests.interop.conformance.scenario import SLOW, scenario
 from tests.interop.conformance.scenarios.sessions import names_below, seconds_until

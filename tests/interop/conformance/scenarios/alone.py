@@ -1,5 +1,5 @@
 """A server without an ensemble and with the defaults of its switches."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import create_ttl_op
 from tests.interop.conformance.scenario import scenario
 from tests.interop.conformance.scenarios.quotas import remove_quota, set_quota

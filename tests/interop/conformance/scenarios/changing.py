@@ -1,5 +1,5 @@
 """setData, setACL, delete and their errors in order (sections 6.4, 11.2 to 11.4; conformance tests 6, 7, 8)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 
 

@@ -1,5 +1,5 @@
 """Connecting, resuming and being refused (section 2; conformance tests 15, 16, 17)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import create_op
 from tests.interop.conformance.connection import Pending
 from tests.interop.conformance.scenario import SLOW, scenario

@@ -1,5 +1,5 @@
 """create, create2, createContainer and createTTL: flags, names, errors and their precedence (sections 8, 9 and 11.1)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 
 BAD_ACL = ()

@@ -1,5 +1,5 @@
 """Headers, special xids, order of replies and events on one connection (section 3), and opcodes (section 4)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import create_op
 from tests.interop.conformance.scenario import scenario
 

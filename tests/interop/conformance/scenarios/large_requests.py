@@ -1,5 +1,5 @@
 """Multis that fill a frame, multiReads with megabytes of results, and deep paths."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import check_op, create_op, delete_op, get_op
 from tests.interop.conformance.scenario import scenario
 

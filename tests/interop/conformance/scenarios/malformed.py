@@ -1,5 +1,5 @@
 """Requests that end early, that hold odd lengths, or more than they should (sections 1 and 10)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 
 LONG_TEXT = 0x7fffffff

@@ -1,5 +1,5 @@
 """Watches, multiRead and sync with empty and malformed paths, which ZooKeeper looks up without validating them."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import children_op, get_op
 from tests.interop.conformance.scenario import scenario
 

@@ -1,7 +1,7 @@
 """Without a quorum, with readonlymode.enabled=true (section 16.1). Runs last: the servers end, and one starts again with other settings."""
 import time
 
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import check_op, create_op, get_op
 from tests.interop.conformance.scenario import LAST, scenario, shape
 from tests.interop.conformance.scenarios.words import talk

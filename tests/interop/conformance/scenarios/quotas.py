@@ -2,7 +2,7 @@
 
 Asked at the leader, which counts usage as it applies: what a follower was answered the leader of a 3.8.0 may not have counted yet.
 """
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import create_op, delete_op, set_op
 from tests.interop.conformance.scenario import scenario
 

@@ -1,5 +1,5 @@
 """Reads (sections 11.6 to 11.10, 5.3)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 
 

@@ -1,5 +1,5 @@
 """setWatches and setWatches2: the watches of a client that comes back (section 13.5; conformance test 18)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario
 
 

@@ -1,7 +1,7 @@
 """Sessions that expire, and what becomes of their ephemerals (section 14; conformance test 24)."""
 import time
 
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import SLOW, scenario
 
 

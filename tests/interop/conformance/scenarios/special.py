@@ -1,5 +1,5 @@
 """The /zookeeper subtree, the configuration node and reconfig (section 17)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import scenario, shape
 
 

@@ -1,5 +1,5 @@
 """multi and multiRead (section 12; conformance tests 12, 13, 14)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.client import Op, check_op, children_op, create_op, create_ttl_op, delete_op, get_op, set_op
 from tests.interop.conformance.scenario import scenario
 

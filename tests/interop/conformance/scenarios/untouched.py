@@ -1,6 +1,6 @@
 """A fresh ensemble (sections 6.3, 6.5 and 17; conformance test 1). Runs first and alone: it looks at what all others change."""
 from tests.harness import servers
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import FIRST, scenario, shape
 
 

@@ -1,5 +1,5 @@
 """Watches: what fires them, once or always, for whom (sections 13.1 to 13.4, 13.7, 13.8; conformance tests 9, 10, 19)."""
-from tests.interop.conformance import wire
+from tests.harness import wire
 from tests.interop.conformance.scenario import FIRST, scenario
 
 BOB_ONLY = ((31, "digest", "bob:fyVmFCwVbTJYrznoSu1koqYEYF0="),)

@@ -3,7 +3,7 @@ import re
 import socket
 
 from tests.interop.conformance.scenario import scenario, shape
-from tests.interop.conformance.wire import EPHEMERAL
+from tests.harness.wire import EPHEMERAL
 
 
 def kind(value):

@@ -5,7 +5,7 @@ import struct
 
 from broker.protocol import generate
 from tests import ROOT
-from tests.security.harness import DEADLINE_SECONDS, equal
+from tests.harness.hosts import DEADLINE_SECONDS, equal
 
 APIS = {api.name: api for api in generate.parse(os.path.join(ROOT, "broker", "protocol", "messages.txt"))}
 FORMATS = {"bool": ">?", "i8": ">b", "i16": ">h", "i32": ">i", "i64": ">q", "f64": ">d", "uuid": "16s"}

@@ -23,13 +23,13 @@ import os
 import subprocess
 import uuid
 
-from tests import CLIENTS, module_command
+from tests import CLIENTS, ROOT, module_command
 from tests.harness.ensemble import EnsembleError
 from tests.harness.java import JAVA, KAFKA_VERSIONS, kafka_class_path
 from tests.harness.registries import go_program, java_class_path, node_modules
 from tests.harness.report import Unavailable
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+HERE = os.path.join(ROOT, "tests", "interop", "kafka")  # the sources of the drivers
 BUILD = CLIENTS / "kafka"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 JAVA_VERSIONS = list(KAFKA_VERSIONS)

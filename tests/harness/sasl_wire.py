@@ -5,7 +5,7 @@ import hmac
 import socket
 import struct
 
-from tests.security.harness import DEADLINE_SECONDS, equal
+from tests.harness.hosts import DEADLINE_SECONDS, equal
 
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"

@@ -1,4 +1,4 @@
-"""Minimal clients for each listener of a coordinator. They send exactly what a test asks for, and show the raw answer."""
+"""Minimal clients for a coordinator's client and admin ports. They send exactly what a test asks for, and show the raw answer."""
 
 import base64
 import contextlib
@@ -7,34 +7,12 @@ import functools
 import hashlib
 import http.client
 import json
-import queue
 import socket
 import struct
-import subprocess
-import tempfile
 from pathlib import Path
 
-import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-
-from tests import ROOT
-from tests.interop.conformance import wire
-from tests.security.harness import DEADLINE_SECONDS, equal, eventually
-
-__all__ = [
-    "ANONYMOUS",
-    "Caller",
-    "Grpc",
-    "ZooKeeper",
-    "ask",
-    "audit_lines",
-    "await_audit",
-    "digest_id",
-    "encoded",
-    "fetch",
-    "protos",
-    "wire",
-]
+from tests.harness import wire
+from tests.harness.hosts import DEADLINE_SECONDS, equal, eventually
 
 
 @dataclasses.dataclass(frozen=True)
@@ -130,87 +108,6 @@ class ZooKeeper(contextlib.AbstractContextManager):
 
     def create(self, path, data=b"", acl=wire.OPEN, flags=0):
         return self.call(wire.CREATE, wire.create_body(path, data, acl, flags))[0]
-
-
-@functools.cache
-def protos():
-    """The descriptors of proto/, and all RPCs by their full name."""
-    root = Path(ROOT, "proto")
-    with tempfile.NamedTemporaryFile() as output:
-        subprocess.run(["protoc", f"-I{root}", "--include_imports", f"-o{output.name}", *map(str, root.rglob("*.proto"))], check=True)
-        files = descriptor_pb2.FileDescriptorSet.FromString(output.read()).file
-    pool = descriptor_pool.DescriptorPool()
-    for file in files:
-        pool.Add(file)
-    return pool, {
-        f"{file.package}.{service.name}.{method.name}": method for file in files for service in file.service for method in service.method
-    }
-
-
-class Grpc(contextlib.AbstractContextManager):
-    """Messages are dictionaries in protobuf's JSON mapping."""
-
-    def __init__(self, port, caller=ANONYMOUS):
-        self.credentials = [{"scheme": "digest", "credential": encoded(caller.password)}] if caller.password else []
-        self._factory = message_factory.MessageFactory(protos()[0])
-        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
-        if caller.authority:
-            files = [caller.authority.cert, *([caller.certificate.key, caller.certificate.cert] if caller.certificate else [])]
-            self._channel = grpc.secure_channel(
-                f"127.0.0.1:{port}", grpc.ssl_channel_credentials(*(Path(file).read_bytes() for file in files)), options
-            )
-        else:
-            self._channel = grpc.insecure_channel(f"127.0.0.1:{port}", options)
-
-    def __exit__(self, *_):
-        self._channel.close()
-
-    def _open(self, name, messages):
-        pool, methods = protos()
-        request, reply = (
-            self._factory.GetPrototype(pool.FindMessageTypeByName(kind[1:]))
-            for kind in (methods[name].input_type, methods[name].output_type)
-        )
-        return self._channel.stream_stream(
-            "/{}/{}".format(*name.rsplit(".", 1)),
-            lambda fields: json_format.ParseDict(fields, request()).SerializeToString(),
-            lambda data: json_format.MessageToDict(reply.FromString(data), preserving_proto_field_name=True),
-        )(messages, timeout=DEADLINE_SECONDS)
-
-    def stream(self, name, **fields):
-        """The replies to one request."""
-        return self._open(name, iter([{**fields, "credentials": self.credentials}]))
-
-    def call(self, name, **fields):
-        """The name of the status, and the first reply or the error's message."""
-        replies = self.stream(name, **fields)
-        try:
-            return "OK", next(replies)
-        except grpc.RpcError as error:
-            return error.code().name, error.details()
-        finally:
-            replies.cancel()
-
-    def do(self, **operation):
-        return self.call("synod.v1.Coordination.Call", request=operation)
-
-    def session(self, request, **connect):
-        """Sends one request on a new session. The name of the status, and all items up to the reply."""
-        outgoing, items = queue.SimpleQueue(), []
-        outgoing.put({"connect": {"credentials": self.credentials, **connect}})
-        replies = self._open("synod.v1.Coordination.Session", iter(outgoing.get, None))
-        try:
-            while not any("reply" in item for item in items):
-                message = next(replies)
-                if "connected" in message:
-                    outgoing.put({"requests": [request]})
-                items += message.get("items", [])
-            return "OK", items
-        except grpc.RpcError as error:
-            return error.code().name, items
-        finally:
-            outgoing.put(None)
-            replies.cancel()
 
 
 def audit_lines(path):
