@@ -49,6 +49,7 @@ case " $* " in
   *" -h "* | *" --help "*) bin=${bin:-.} ;;  # needs no program
 esac
 if [[ -z $bin ]]; then
+  scripts/packages.sh build tests  # the peers and their clients
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
 fi

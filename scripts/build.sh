@@ -34,10 +34,10 @@ has_tests() { grep -qx 'SYNOD_BUILD_TESTS:BOOL=ON' "$build/CMakeCache.txt"; }
 scripts/packages.sh build
 [[ -f $build/build.ninja ]] || configure OFF
 if has_tests; then
-  scripts/packages.sh tests
+  scripts/packages.sh core
 elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
   echo "build.sh: configuring $build with the tests, because \"${*:-all}\" includes test targets" >&2
-  scripts/packages.sh tests
+  scripts/packages.sh core
   configure ON
 fi
 # For the test runner's estimate of a cold run.

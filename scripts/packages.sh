@@ -2,8 +2,8 @@
 # Installs the Debian packages that are missing, as root or through sudo. It returns quickly if all are installed.
 #   scripts/packages.sh [GROUP...]          install these groups (default: all)
 #   scripts/packages.sh --list [GROUP...]   print their packages
-# Groups: build (the three programs), packaging (scripts/package.sh), tests (with the real clients and servers), checks (scripts/lint.sh),
-# fuzzers (scripts/fuzz.sh), vm (scripts/vm.sh; only if it is named).
+# Groups: build (the three programs), packaging (scripts/package.sh), core (scripts/test.sh), tests (all suites, with the real clients and
+# servers), checks (scripts/lint.sh), fuzzers (scripts/fuzz.sh), vm (scripts/vm.sh; only if it is named).
 set -euo pipefail
 
 build=(
@@ -24,21 +24,24 @@ build=(
   esbuild
 )
 packaging=(debhelper dpkg-dev python3-build python3-setuptools python3-wheel python3-venv mypy-protobuf)
+core=(
+  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev python3-pytest iproute2
+  # stock clients
+  python3-kazoo kcat python3-kafka python3-snappy python3-lz4 python3-zstandard python3-grpcio python3-protobuf
+)
 tests=(
-  libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev clang-14 python3-pytest iproute2 git e2fsprogs
+  "${core[@]}" clang-14 git e2fsprogs
   # the tests of the packages, and of compatibility
-  lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-grpcio python3-protobuf python3-clang-14
+  lintian systemd logrotate man-db groff-base adduser ca-certificates procps python3-clang-14
   # the programs around the Python client
   python3-gunicorn python3-gevent
-  # the real ZooKeeper and its clients
-  zookeeper python3-kazoo default-jre-headless default-jdk-headless maven
-  # Kafka's clients
-  kcat python3-kafka python3-snappy python3-lz4 python3-zstandard
+  # the real ZooKeeper, and the Java clients
+  zookeeper default-jre-headless default-jdk-headless maven
   # certificates, tokens and Kerberos
   openssl python3-cryptography python3-jwt python3-pure-sasl python3-kerberos python3-gssapi krb5-kdc krb5-admin-server krb5-user
   libsasl2-modules libsasl2-modules-gssapi-mit
-  # the alert rules, the dashboard, the Helm chart and the runbooks
-  prometheus python3-yaml jq
+  # the alert rules, the dashboard, the Helm chart, the runbooks and the manual
+  prometheus python3-yaml jq python3-markdown-it
   # the console
   chromium chromium-driver python3-selenium python3-jsonschema fonts-dejavu-core fonts-liberation
 )
@@ -56,6 +59,7 @@ for group in "$@"; do
   case "$group" in
     build) packages+=("${build[@]}") ;;
     packaging) packages+=("${packaging[@]}") ;;
+    core) packages+=("${core[@]}") ;;
     tests) packages+=("${tests[@]}") ;;
     checks) packages+=("${checks[@]}") ;;
     fuzzers) packages+=("${fuzzers[@]}") ;;

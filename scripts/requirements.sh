@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Names what this machine lacks, before anything is installed or built. The exit code is 1 if it lacks something.
 #   scripts/requirements.sh build    for the three programs
-#   scripts/requirements.sh tests    also for scripts/test.sh
+#   scripts/requirements.sh core     also for scripts/test.sh
+#   scripts/requirements.sh tests    also for scripts/test.sh --full
 #   scripts/requirements.sh ci       also for .ci/run
 #   scripts/requirements.sh jobs     only print how many compilers fit into the processors and the memory
 set -euo pipefail
@@ -24,6 +25,7 @@ case "$level" in
     echo "$jobs"
     exit 0 ;;
   build) gigabytes=2 ;;
+  core) gigabytes=4 ;;
   tests) gigabytes=10 ;;
   ci) gigabytes=15 ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
@@ -35,7 +37,7 @@ lacks() { echo "requirements.sh: $*" >&2; code=1; }
 # What an earlier run has built need not fit again.
 free=$(($(df -Pk "$root" | awk 'NR == 2 { print $4 }') + $({ du -sk "$root/build" 2>/dev/null || true; } | awk '{ n = $1 } END { print n + 0 }')))
 ((free >> 20 >= gigabytes)) || lacks "the disk of $root has room for $((free >> 20)) GB, and $gigabytes are needed; free some space"
-[[ $level != build ]] || exit "$code"
+[[ $level != build && $level != core ]] || exit "$code"
 
 files=$(ulimit -Hn)
 [[ $files == unlimited ]] || ((files >= 20000)) ||

@@ -33,6 +33,8 @@ def main():
     parser.add_argument("--build", action="store_true", help="build each tree first, with scripts/build.sh")
     parser.add_argument("--progress", type=float, default=30, metavar="SECONDS", help="say what is running at this interval (default: 30)")
     parser.add_argument("--failed", action="append", default=[], metavar="COMMAND", help="count this earlier step as a failure; repeatable")
+    parser.add_argument("--others-by", default="", metavar="COMMAND",
+                        help="say how many suites lack the trees' labels, and that COMMAND runs them")
     parser.add_argument("trees", nargs="+", metavar="BUILD_DIR[:LABEL,...]")
     arguments = parser.parse_args()
 
@@ -45,7 +47,7 @@ def main():
             print("".join(f"{suite.name} {path}\n" for path in inputs.files(suite)), end="")
         return 0
     options = Options(arguments.jobs, arguments.build, arguments.long, arguments.rerun or arguments.long, arguments.skip_label, arguments.only,
-                      arguments.progress)
+                      arguments.progress, arguments.others_by)
     return 0 if Schedule(options).run(trees, arguments.failed) else 1
 
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Installs what is missing (through sudo if needed), builds, and runs the tests. Suites that have passed are not run again until something that
 # they depend on changes. The last line is `N passed, N failed, N skipped`; any failure, any skip, or no test at all is a failure.
-#   scripts/test.sh            the release tree: every suite that needs neither root nor Helm; long searches run a fixed sample
-#   scripts/test.sh --quick    the same without the suites that have the label `full`
-#   scripts/test.sh --ci       what .ci/run does, as root: also the static checks, the sanitizers on the riskiest code, and the suites that need
+#   scripts/test.sh            the short run: stock clients against servers that are killed, both simulators, and the unit tests of
+#                              consensus and of the broker's storage
+#   scripts/test.sh --full     the release tree: every suite that needs neither root nor Helm; long searches run a fixed sample
+#   scripts/test.sh --quick    as --full, but without the suites that have the label `full`; it is longer than the short run
+#   scripts/test.sh --ci       as root: all of --full, the static checks, the sanitizers on the riskiest code, and the suites that need
 #                              root or Helm
 #   scripts/test.sh --asan     the simulators, the fuzzers' corpus and the threaded code with the address and undefined-behaviour sanitizers
 #   scripts/test.sh --long     as --ci with nothing remembered: every search in full, link-time optimization, sanitized servers, and a
@@ -12,14 +14,16 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-mode=${1:-} everything=false trees=(release)
-arguments=(--skip-label static --skip-label helm --skip-label root build/release)
+mode=${1:-} needs=tests trees=(release)
+not_here=(--skip-label static --skip-label helm --skip-label root)
+arguments=("${not_here[@]}" build/release)
 case "$mode" in
-  "") ;;
+  "") needs=core arguments=("${not_here[@]}" --others-by "scripts/test.sh --full" "build/release:smoke,core") trees=() ;;
+  --full) ;;
   --quick) arguments=(--skip-label full "${arguments[@]}") trees=() ;;
-  --ci) everything=true arguments=(build/release build/tsan:tsan build/asan:lifetimes) ;;
+  --ci) needs=ci arguments=(build/release build/tsan:tsan build/asan:lifetimes) ;;
   --asan) arguments=(build/asan:asan) trees=() ;;
-  --long) everything=true arguments=(--long build/lto "build/asan:lifetimes,asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
+  --long) needs=ci arguments=(--long build/lto "build/asan:lifetimes,asan,asan_long" "build/tsan:tsan,tsan_long") trees=(lto asan) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
@@ -31,13 +35,16 @@ phase() {
   echo "ok   $1 ($((SECONDS - started)) s)"
 }
 
-if $everything; then needs=ci; else needs=tests; fi
 scripts/requirements.sh "$needs" || echo "test.sh: continuing, but the tests that need the above will fail or be skipped, and either fails this run." >&2
-if $everything; then
+if [[ $needs == ci ]]; then
   phase "Debian packages" scripts/packages.sh build packaging tests checks
   phase "linters" scripts/lint.sh --install
   phase "Helm" scripts/helm.sh
   phase "Garage" scripts/garage.sh
+elif [[ $needs == core ]]; then
+  phase "Debian packages" scripts/packages.sh build core
+  # At normal priority and with its progress shown, in case scripts/run.sh has not built them.
+  phase "the programs" scripts/build.sh release synod-coordinator synod-broker synod
 else
   echo "Left to .ci/run: the static checks, the sanitizers, and the suites that need root, Helm or Garage. The summary names those suites."
   phase "Debian packages" scripts/packages.sh build packaging tests

@@ -4,6 +4,12 @@ find_package(benchmark REQUIRED)
 find_package(rapidcheck REQUIRED)
 include(functions.cmake)
 
+# What scripts/test.sh runs by default. These suites may use only the groups `build` and `core` of scripts/packages.sh, and nothing from
+# Maven or PyPI. Building and running them must take at most 80 % of the processor time of the first scripts/run.sh.
+set(smoke_suites tour_test kazoo kafka_cli kafka_groups kafka_ensemble operations_membership operations_restore operations_broker_recovery
+  security_permissions)
+set(core_suites sim_test_1 sim_test_2 broker_sim_short raft_test broker_storage_test)
+
 # Where the checkout and the programs are. Nobody else's flags name a folder: the compiler cache serves every checkout.
 add_library(test_places STATIC support/places.cc)
 target_compile_definitions(test_places PRIVATE SYNOD_SOURCE_DIR="${CMAKE_SOURCE_DIR}" SYNOD_BIN_DIR="${CMAKE_BINARY_DIR}/bin")
@@ -152,4 +158,12 @@ set(client_sources coordinator/base coordinator/access coordinator/tls coordinat
 
 foreach(area lint sim exhaustive integration chaos overload bench interop operations security migration console python fuzz compatibility packaging scripts)
   add_subdirectory(${area})
+endforeach()
+
+get_property(registered GLOBAL PROPERTY SYNOD_DEFAULT_SUITES)
+foreach(suite ${smoke_suites} ${core_suites})
+  # Without units, the unit tests have other names.
+  if(NOT suite IN_LIST registered AND SYNOD_UNITS AND NOT SYNOD_SANITIZER AND NOT SYNOD_FUZZ)
+    message(FATAL_ERROR "the default run names the suite ${suite}, which does not exist; correct the lists in tests/CMakeLists.txt")
+  endif()
 endforeach()

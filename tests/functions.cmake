@@ -3,8 +3,8 @@
 synod_define_profile(test OPTIONS ${SYNOD_UNOPTIMIZED} HEADERS ${SYNOD_COMMON_HEADERS} <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>
   LIBS spdlog::spdlog GTest::gmock)
 
-# What the suites with each label need. scripts/test.sh builds server_tests first, and the rest while those suites run.
-foreach(label release lifetimes asan tsan asan_long tsan_long server)
+# What the suites with each label need. scripts/test.sh builds smoke_tests or server_tests first, and the rest while those suites run.
+foreach(label release smoke core lifetimes asan tsan asan_long tsan_long server)
   add_custom_target(${label}_tests)
 endforeach()
 
@@ -51,6 +51,7 @@ endfunction()
 # Options of synod_test and synod_script_test:
 #   LABELS       Every suite runs in release. lifetimes, tsan: CI also runs it with the address or the thread sanitizer. asan: `--asan`
 #                does. asan_long, tsan_long: only `--long`.
+#                smoke, core: the default of scripts/test.sh; tests/CMakeLists.txt lists these suites.
 #                full: `--quick` excludes it. root, helm, static: it needs root, or Helm or Garage, or is a static check; it is left to CI.
 #                always: in release it is never remembered. disk: a script whose data must be on a disk, not in a tmpfs.
 #   PROGRAMS     the targets that it starts or loads. Its SYNOD_BIN_DIR holds no others.
@@ -83,6 +84,12 @@ function(synod_register_test name)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   list(APPEND ARG_LABELS release)
+  foreach(label smoke core)
+    if(name IN_LIST ${label}_suites)
+      list(APPEND ARG_LABELS ${label})
+      set_property(GLOBAL APPEND PROPERTY SYNOD_DEFAULT_SUITES ${name})
+    endif()
+  endforeach()
   set(needed_by ${ARG_LABELS})
   if(ARG_SERVERS)
     list(APPEND ARG_LABELS servers)

@@ -10,11 +10,14 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+from testing import debian
 from testing.suites import ROOT, Suite
 
 RUNNER = (ROOT / "scripts/run_tests.py", ROOT / "scripts/testing", ROOT / "tests/support")
 # Programs that need not come from a Debian package.
 TOOLS = ("c++", "cmake", "git", "go", "helm", "java", "javac", "mvn", "node", "npm", "python3")
+# The suites of the short run use only these tools and package groups, so their passes still count once the others are installed.
+SHORT_LABELS, SHORT_TOOLS, SHORT_GROUPS = {"smoke", "core"}, ("python3",), ("build", "core")
 VARIABLES = ("SYNOD_", "GTEST_", "RC_PARAMS", "ASAN_", "UBSAN_", "LSAN_", "TSAN_", "LD_", "JAVA_", "JDK_",
              "NODE_OPTIONS", "LANG", "LC_", "TZ")
 # They hold the commit and the checkout's path, which differ where nothing else does.
@@ -25,7 +28,7 @@ def key(suite: Suite) -> str:
     """The same in every checkout that has the same content."""
     variables = {name: value for name, value in {**os.environ, **suite.environment}.items()
                  if name in suite.environment or (name.startswith(VARIABLES) and name != "SYNOD_SUPERVISED")}
-    facts = [_machine(), suite.name, suite.command, suite.labels, sorted(variables.items()),
+    facts = [_machine(bool(SHORT_LABELS & set(suite.labels))), suite.name, suite.command, suite.labels, sorted(variables.items()),
              [_link_command(suite.tree, program) for program in suite.programs],
              [(str(path), _hash(path)) for path in files(suite)]]
     return hashlib.sha256(repr(facts).replace(str(ROOT), "").encode()).hexdigest()
@@ -104,10 +107,8 @@ def _hash_content(path: Path, *_version: int) -> str:
 
 
 @functools.cache
-def _machine() -> str:
-    packages = ""
-    if shutil.which("dpkg-query"):
-        packages = subprocess.run(["dpkg-query", "--show"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    tools = [Path(found).resolve() for found in map(shutil.which, TOOLS) if found]
+def _machine(short: bool) -> str:
+    packages = debian.needed_by(SHORT_GROUPS) if short else debian.installed()
+    tools = [Path(found).resolve() for found in map(shutil.which, SHORT_TOOLS if short else TOOLS) if found]
     return repr([os.geteuid(), os.getegid(), platform.release(), platform.machine(), len(os.sched_getaffinity(0)), packages,
                  [(str(tool), _hash(tool)) for tool in tools]])

@@ -34,6 +34,7 @@ class Options:
     skip_labels: list[str]
     only: str  # a regular expression for the names of suites
     progress_seconds: float
+    others_by: str  # the command that runs the suites without the trees' labels; empty: they are not mentioned
 
 
 class Schedule:
@@ -53,8 +54,21 @@ class Schedule:
         history.forget_old_passes()
         with self._progress.reporting(self._options.progress_seconds, self._count):
             self._build_and_run(trees)
+        if self._options.others_by:
+            self._name_left_out(trees)
         suites = list(self._suites.values())
         return self._summary.finish([] if self._options.long_run else estimate.describe(self._builds, suites, self._options.jobs))
+
+    def _name_left_out(self, trees: list[Tree]) -> None:
+        configured = [tree for tree in trees if tree.labels and (tree.path / "CTestTestfile.cmake").exists()]
+        others = [suite for tree in configured for suite in discover(tree.path, False) if not set(tree.labels) & set(suite.labels)]
+        self._summary.set_left_out(sum(not self._exclude(suite) for suite in others), self._options.others_by)
+
+    def _exclude(self, suite: Suite) -> bool:
+        """Whether it has a label to skip. The summary then names it."""
+        if label := next((label for label in self._options.skip_labels if label in suite.labels), None):
+            self._summary.add_excluded(suite.name, label)
+        return bool(label)
 
     def _count(self) -> str:
         return f"{len(self._finished)} of {len(self._suites)} suites so far"
@@ -94,9 +108,7 @@ class Schedule:
         for suite in suites:
             if suite.lane not in lanes or suite.name in self._suites or not re.search(self._options.only, suite.name):
                 continue
-            if label := next((label for label in self._options.skip_labels if label in suite.labels), None):
-                self._summary.add_excluded(suite.name, label)
-            else:
+            if not self._exclude(suite):
                 self._suites[suite.name] = suite
                 found.append(suite)
         return found

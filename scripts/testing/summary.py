@@ -11,6 +11,7 @@ class Summary:
         self._total = Tally()
         self._remembered: list[int] = []  # the tests of each suite that did not have to run
         self._excluded: dict[str, list[str]] = {}  # suites by label
+        self._left_out = ""
         self._phases: dict[str, tuple[float, float]] = {}  # first start and last end
         self._started = time.monotonic()
 
@@ -34,6 +35,9 @@ class Summary:
         with self._lock:
             self._excluded.setdefault(label, []).append(name)
 
+    def set_left_out(self, suites: int, command: str) -> None:
+        self._left_out = f"{suites} more suites were left out; `{command}` runs them"
+
     def extend_phase(self, name: str, started: float) -> None:
         with self._lock:
             self._phases[name] = (min(started, self._phases.get(name, (started,))[0]), time.monotonic())
@@ -55,5 +59,7 @@ class Summary:
             first_explanations.setdefault(name, explanation)
         for name, explanation in first_explanations.items():
             print("\n  ".join([f"failed: {name}", *gist(explanation)]))
+        if self._left_out:
+            print(self._left_out)
         print(self._total, flush=True)
         return bool(self._total.passed or self._remembered) and not self._total.failed and not self._total.skipped

@@ -17,6 +17,6 @@ add_dependencies(synod-chaos synod-coordinator synod-broker synod)
 synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
   --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes)
 
-synod_test(tour_test SOURCES tour_test.cc SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
+synod_test(tour_test SOURCES tour_test.cc LABELS always SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)
 synod_script_test(anomaly_checker_test COMMAND anomalies/checker_test.py)

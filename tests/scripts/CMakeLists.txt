@@ -6,7 +6,7 @@ synod_script_test(static_checks_test COMMAND static_checks_test.py LABELS static
 synod_script_test(runner_test COMMAND runner_test.py SERVERS ENSEMBLE_ONLY PROGRAMS synod-coordinator synod
   INPUTS scripts/cluster.sh scripts/requirements.sh tests/interop/curator
          tests/interop/curator/curator_test.py tests/interop/kazoo/kazoo_test.py tests/overload/overload_test.py)
-synod_script_test(remembering_test COMMAND remembering_test.py INPUTS scripts/run_tests.py scripts/testing tests/functions.cmake
+synod_script_test(remembering_test COMMAND remembering_test.py INPUTS scripts/run_tests.py scripts/packages.sh scripts/testing tests/functions.cmake
   tests/interop/CMakeLists.txt tests/operations/CMakeLists.txt)
 synod_script_test(command_reference_test COMMAND command_reference_test.py PROGRAMS synod INPUTS docs/commands.md scripts/packaging/manuals)
 

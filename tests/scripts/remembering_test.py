@@ -26,6 +26,7 @@ foreach(name coordinator broker)
   set_tests_properties(${name} PROPERTIES LABELS script ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}
     REQUIRED_FILES "$<TARGET_FILE:${name}>;${area};${area}/${name}_test.py;${PROJECT_SOURCE_DIR}/docs/${name}.md")
 endforeach()
+set_property(TEST coordinator APPEND PROPERTY LABELS ${COORDINATOR_LABELS})
 set_source_files_properties(build_version.cc PROPERTIES LANGUAGE C)
 add_test(NAME quick COMMAND echo "1 passed, 0 failed")
 set_tests_properties(quick PROPERTIES LABELS "script;always")
@@ -48,15 +49,15 @@ KAZOO_IF_LONG = {"kazoo"} if "SYNOD_LTO:BOOL=ON" in (BUILD / "CMakeCache.txt").r
 
 
 class Project:
-    def __init__(self, path):
+    def __init__(self, path, *definitions):
         self.path, self.output = path, ""
         for folder in ("scripts/testing", "tests/support"):
             shutil.copytree(ROOT / folder, path / folder)
-        for name in ("scripts/run_tests.py", "tests/__init__.py"):
+        for name in ("scripts/run_tests.py", "scripts/packages.sh", "tests/__init__.py"):
             shutil.copy(ROOT / name, path / name)
         for name, text in PROJECT.items():
             self.write(name, text)
-        subprocess.run(["cmake", "-S", path, "-B", path / "build/release", "-G", "Ninja"], capture_output=True, check=True)
+        subprocess.run(["cmake", "-S", path, "-B", path / "build/release", "-G", "Ninja", *definitions], capture_output=True, check=True)
 
     def write(self, name, text):
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
@@ -122,6 +123,21 @@ def test_another_toolchain_package_or_setting_reruns_all(project):
         assert project.run(PATH=f"{project.path / name}:{os.environ['PATH']}") == BOTH, name
     assert project.run(SYNOD_SEEDS="5") == BOTH
     assert project.run() == set()
+
+
+def test_a_suite_of_the_short_run_depends_only_on_its_own_packages(tmp_path):
+    project = Project(tmp_path / "first", "-DCOORDINATOR_LABELS=smoke")
+    packages = "kcat\t1\t,absent (>= 1) | libfirst:any | libsecond\nlibfirst\t1\tlibdeep,kcat\nlibdeep\t1\t,\n"
+    for old, new, want in [
+        ("", "", BOTH),
+        ("libdeep\t1", "maven\t1\t,\nlibsecond\t1\t,\nlibdeep\t1", {"broker"}),
+        ("libdeep\t1", "libdeep\t2", BOTH),
+        ("kcat\t1", "kcat\t2", BOTH),
+    ]:
+        packages = packages.replace(old, new)
+        project.write("tools/dpkg-query", f"#!/bin/sh\nprintf %s '{packages}'\n")
+        (project.path / "tools/dpkg-query").chmod(0o755)
+        assert project.run(PATH=f"{project.path / 'tools'}:{os.environ['PATH']}") == want, new
 
 
 @pytest.mark.parametrize("option", ["--rerun", "--long"])

@@ -85,6 +85,16 @@ def earlier_step_fails_the_run(tree):
     equal(run(tree, "--failed=scripts/fuzz.sh 300")[0], "1 passed, 1 failed, 0 skipped")
 
 
+def suites_without_the_label_are_counted(tree):
+    labels = {"chosen": "smoke", "first": "other", "second": "other", "privileged": "root"}
+    (tree / "CTestTestfile.cmake").write_text("".join(
+        f'add_test({name} /bin/sh -c "{PASSES}")\nset_tests_properties({name} PROPERTIES LABELS "script;{label}")\n'
+        for name, label in labels.items()))
+    output = run(f"{tree}:smoke", "--skip-label", "root", "--others-by", "test.sh --full")[1]
+    equal(output.splitlines()[-3:], [f"excluded by the label root: {tree.name}/privileged",
+                                     "2 more suites were left out; `test.sh --full` runs them", "1 passed, 0 failed, 0 skipped"])
+
+
 def long_suite_shows_progress(tree):
     """The suite ends only after the runner has named it as running, in a pipe."""
     register(tree, f"until test -e seen; do sleep 0.01; done; {PASSES}", "LABELS script TIMEOUT 60")
@@ -162,7 +172,7 @@ def main():
     tests += [(test.__name__, test) for test in (share_is_lifted_in_a_long_run, missing_registry_is_a_skip, forbidden_mount_is_a_skip,
                                                  earlier_step_fails_the_run, long_suite_shows_progress, low_limit_is_named_at_once,
                                                  finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
-                                                 suite_under_nohup_gets_its_signals,
+                                                 suite_under_nohup_gets_its_signals, suites_without_the_label_are_counted,
                                                  summary_says_why_a_test_failed, test_killed_by_hand_leaves_no_server)]
     tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
     report = Report()

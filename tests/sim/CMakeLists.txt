@@ -27,5 +27,10 @@ synod_test(sim_test SOURCES sim_test.cc formation_test.cc lineage_test.cc member
   PROGRAMS synod-sim ${ensemble_seeds})
 synod_test(broker_sim_test SOURCES brokers/broker_sim_test.cc DEPS broker_sim OPTIMIZED LABELS asan TIMEOUT 900 COST 30
   ${broker_seeds})
+# The fewest seeds with which the test still requires most kinds of fault to occur.
+if(NOT SYNOD_SANITIZER)
+  synod_register_test(broker_sim_short COMMAND broker_sim_test PROGRAMS broker_sim_test COST 50
+    ENVIRONMENT SYNOD_SIM_SEEDS=20 GTEST_FILTER=*KeepEveryPromise*:*ALinkedCluster*)
+endif()
 synod_test(crash_points_test SOURCES crash_points_test.cc DEPS sim OPTIMIZED COST 30
   SHARE SYNOD_SEARCH_PERCENT=25)
