@@ -16,8 +16,8 @@ from typing import Any
 sys.path.append(sys.path.pop(0))
 
 # These modules have no type annotations.
-API: Any = importlib.import_module("tests.console.api")
-BROWSER: Any = importlib.import_module("tests.console.browser")
+API: Any = importlib.import_module("tests.harness.console_api")
+BROWSER: Any = importlib.import_module("tests.harness.browser")
 HOSTS: Any = importlib.import_module("tests.harness.hosts")
 SUPERVISE: Any = importlib.import_module("tests.support.supervise")
 KAFKA: Any = importlib.import_module("kafka")

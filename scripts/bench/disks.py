@@ -16,10 +16,9 @@ import machine
 from tls import print_table, run
 
 from tests import BIN
-from tests.harness import hosts
-from tests.operations import machines
-from tests.operations.disk_cluster import BROKERS, TOPICS, DiskCluster
-from tests.operations.loop_disk import LoopDisk
+from tests.harness import hosts, machines
+from tests.harness.disk_cluster import BROKERS, TOPICS, DiskCluster
+from tests.harness.loop_disk import LoopDisk
 from tests.support import supervise
 
 # These modules have no type annotations.

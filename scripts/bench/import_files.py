@@ -15,6 +15,7 @@ from typing import Any
 
 import ensembles
 import machine
+from kit import ZOOKEEPERS
 
 CHILDREN = 1000  # of each parent
 DATA_BYTES = 100
@@ -94,8 +95,7 @@ class Benchmark:
         config = self.configure("zookeeper")
         shutil.copytree(self.source, self.directory / "zookeeper")  # ZooKeeper writes a snapshot when it starts
         os.sync()
-        return self.start_seconds(["java", f"-Xmx{self.options.heap}", "-cp", "/usr/share/java/zookeeper.jar",
-                                   "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(config)])
+        return self.start_seconds(ZOOKEEPERS.server_command(config, java=["java", f"-Xmx{self.options.heap}"]))
 
     def run_import(self, config: Path) -> tuple[float, int]:
         """Seconds, and peak memory in MB."""

@@ -1,13 +1,13 @@
 """Measures one Kafka-protocol cluster after another under the same load. See docs/internals/benchmarks.md."""
 import argparse
+import contextlib
 import os
-import socket
 import statistics
-import struct
 import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
+from kit import KAFKA_WIRE, port_of
 from machine import BenchError
 
 # Bytes of a record, and the codec.
@@ -30,13 +30,10 @@ class Cluster(Protocol):
 
 def brokers_known_to(address: str) -> int:
     """From a Metadata request (version 4) for no topics; 0 if there is no answer."""
-    host, port = address.split(":")
-    try:
-        with socket.create_connection((host, int(port)), 5) as connection, connection.makefile("rb") as answer:
-            connection.sendall(struct.pack(">ihhihi?", 15, 3, 4, 1, -1, 0, False))
-            return int(struct.unpack(">12xi", answer.read(16))[0])
-    except (OSError, struct.error):
-        return 0
+    with contextlib.suppress(OSError), KAFKA_WIRE.Connection(port_of(address), seconds=5) as connection:
+        if answer := connection.ask("Metadata", 4, topics=[], allow_auto_topic_creation=False):
+            return len(answer["brokers"])
+    return 0
 
 
 def resident_megabytes(pid: int) -> float:

@@ -1,82 +1,39 @@
 """One member joins a large KIP-848 group. The members only send heartbeats. See docs/internals/benchmarks.md."""
 import asyncio
-import io
 import resource
-import socket
 import statistics
-import struct
 import time
 from collections.abc import Callable
 
-from kafka_aborted import Connection, text
+from kit import COORDINATOR_CLIENTS, KAFKA_WIRE, WIRE, port_of
 from machine import BenchError
 
 GROUP = "large"
 TOPICS = [f"large-{number}" for number in range(10)]
-FIND_COORDINATOR, CONSUMER_GROUP_HEARTBEAT = 10, 68
 COORDINATOR_NOT_READY = (14, 15, 16)
 HEARTBEAT_SECONDS = 5
 TIMEOUT_SECONDS = 300
-NULL = NO_TAGS = b"\0"
 
 Partition = tuple[bytes, int]
 
 
-def varint(number: int) -> bytes:
-    return bytes([number]) if number < 0x80 else bytes([number & 0x7F | 0x80]) + varint(number >> 7)
-
-
-def compact(value: str) -> bytes:
-    return varint(len(value) + 1) + value.encode()
-
-
-def array(items: list[bytes]) -> bytes:
-    return varint(len(items) + 1) + b"".join(items)
-
-
-class Reply(io.BytesIO):
-    def integer(self, size: int) -> int:
-        return int.from_bytes(self.read(size), "big", signed=True)
-
-    def varint(self) -> int:
-        byte = self.read(1)[0]
-        return byte if byte < 0x80 else byte & 0x7F | self.varint() << 7
-
-    def string(self) -> str:
-        return self.read(max(self.varint() - 1, 0)).decode()
-
-    def assignment(self) -> set[Partition] | None:
-        if self.integer(1) < 0:
-            return None
-        partitions = set()
-        for _ in range(self.varint() - 1):
-            topic = self.read(16)
-            partitions |= {(topic, self.integer(4)) for _ in range(self.varint() - 1)}
-            self.varint()  # tags
-        return partitions
-
-
 def heartbeat(member: str, epoch: int, owned: set[Partition] | None) -> bytes:
     """Version 1. None: the member's partitions are unchanged."""
-    body = struct.pack(">hhi", CONSUMER_GROUP_HEARTBEAT, 1, 1) + text("bench") + NO_TAGS
-    body += compact(GROUP) + compact(member) + struct.pack(">i", epoch) + NULL + NULL
-    body += struct.pack(">i", 300_000) + array([compact(topic) for topic in TOPICS]) if epoch == 0 else struct.pack(">i", -1) + NULL
-    body += NULL + NULL
-    by_topic: dict[bytes, list[bytes]] = {}
+    by_topic: dict[bytes, list[int]] = {}
     for topic, partition in owned or ():
-        by_topic.setdefault(topic, []).append(struct.pack(">i", partition))
-    body += NULL if owned is None else array([topic + array(partitions) + NO_TAGS for topic, partitions in by_topic.items()])
-    return struct.pack(">i", len(body) + 1) + body + NO_TAGS
+        by_topic.setdefault(topic, []).append(partition)
+    joining = {"rebalance_timeout_ms": 300_000, "subscribed_topic_names": TOPICS} if epoch == 0 else {}
+    listed = None if owned is None else [{"topic_id": topic, "partitions": partitions} for topic, partitions in by_topic.items()]
+    return bytes(KAFKA_WIRE.encode("ConsumerGroupHeartbeat", 1, "bench", group_id=GROUP, member_id=member, member_epoch=epoch,
+                                   topic_partitions=listed, **joining))
 
 
 def find_coordinator(address: str) -> tuple[str, int]:
-    connection, deadline = Connection(address), time.monotonic() + TIMEOUT_SECONDS
+    connection, deadline = KAFKA_WIRE.Connection(port_of(address)), time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < deadline:
-        connection.send(FIND_COORDINATOR, 0, text(GROUP))
-        reply = Reply(connection.receive())
-        if reply.integer(2) == 0:
-            reply.integer(4)  # node id
-            return reply.read(reply.integer(2)).decode(), reply.integer(4)
+        reply = connection.ask("FindCoordinator", 0, key=GROUP)
+        if reply["error_code"] == 0:
+            return reply["host"], reply["port"]
         time.sleep(0.2)
     raise BenchError(f"{address} named no group coordinator in {TIMEOUT_SECONDS} s")
 
@@ -85,24 +42,13 @@ class ZnodeWrites:
     """Counts the events of a persistent recursive watch on the whole tree."""
 
     def __init__(self, address: str) -> None:
-        host, port = address.split(":")
-        with socket.create_connection((host, int(port)), 60) as connection:
-            self._file = connection.makefile("rwb")
-        self._ask(struct.pack(">iqiqi16s", 0, 0, 40_000, 0, 16, b""))  # connect
-        self._ask(struct.pack(">iiici", 1, 106, 1, b"/", 1))  # addWatch
-
-    def _ask(self, request: bytes) -> int:
-        """Returns the number of events before the reply."""
-        self._file.write(struct.pack(">i", len(request)) + request)
-        self._file.flush()
-        events = 0
-        while self._file.read(struct.unpack(">i", self._file.read(4))[0]).startswith(b"\xff\xff\xff\xff"):
-            events += 1
-        return events
+        self._client = COORDINATOR_CLIENTS.ZooKeeper(port_of(address), timeout=40_000)
+        self._client.call(WIRE.ADD_WATCH, WIRE.string("/") + WIRE.integer(1))
 
     def finish(self) -> int:
-        with self._file:
-            return self._ask(struct.pack(">ii", 2, -11))  # closeSession
+        with self._client:
+            self._client.call(WIRE.CLOSE_SESSION)
+        return len(self._client.events)
 
 
 class Group:
@@ -127,18 +73,19 @@ class Group:
         changed = True
         while True:
             writer.write(heartbeat(name, self.epochs[name], self.owned[name] if changed else None))
-            reply = Reply(await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big")))
-            reply.read(9)  # correlation id, tags and throttle time
-            error, message, _ = reply.integer(2), reply.string(), reply.string()
+            frame = await reader.readexactly(int.from_bytes(await reader.readexactly(4), "big"))
+            reply = KAFKA_WIRE.decode("ConsumerGroupHeartbeat", 1, frame)
+            error = reply["error_code"]
             if error in COORDINATOR_NOT_READY:
                 await asyncio.sleep(0.5)
                 continue
             if error:
-                raise BenchError(f"a heartbeat of {name} failed with error {error}: {message}")
-            self.epochs[name], interval_ms, assignment = reply.integer(4), reply.integer(4), reply.assignment()
-            changed = assignment is not None and self._assign(name, assignment)
+                raise BenchError(f"a heartbeat of {name} failed with error {error}: {reply['error_message']}")
+            self.epochs[name], assignment = reply["member_epoch"], reply["assignment"]
+            changed = assignment is not None and self._assign(
+                name, {(topic["topic_id"], number) for topic in assignment["topic_partitions"] for number in topic["partitions"]})
             if not changed:
-                await asyncio.sleep(interval_ms / 1000)
+                await asyncio.sleep(reply["heartbeat_interval_ms"] / 1000)
 
     def _assign(self, name: str, assignment: set[Partition]) -> bool:
         before, self.owned[name] = self.owned[name], assignment

@@ -11,11 +11,13 @@ from pathlib import Path
 from typing import Any, TextIO
 from unittest import mock
 
+import ensembles
 import kafka_comparison
-from apache_kafka import ENSEMBLES, ApacheKafka
+from apache_kafka import ApacheKafka
 from machine import BenchError
 from thread_times import process_nanoseconds
 
+ENSEMBLES: Any = ensembles  # it has no type annotations
 SYSTEMS = {"kafka": "Kafka", "flushing": "Kafka, flushing", "old": "Synod, --old-bin", "unsynced": "Synod, no syncs", "synod": "Synod"}
 RATE = 2000
 REPLICATED_BYTES = 3 * 500  # of a record's value

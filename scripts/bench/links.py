@@ -13,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from kit import APACHE_KAFKA
 from thread_times import process_nanoseconds
 
-SITES: Any = importlib.import_module("tests.migration.link_sites")
-APACHE: Any = importlib.import_module("tests.migration.apache_kafka")
+SITES: Any = importlib.import_module("tests.harness.kafka_sites")
 SUPERVISE: Any = importlib.import_module("tests.support.supervise")
 PARTITIONS = 6
 BLOCK_RECORDS = 100
@@ -57,7 +57,7 @@ def link(kafka: Any, site: Any, topic: str) -> None:
 
 
 def compare(options: argparse.Namespace, kafka: Any, site: Any) -> None:
-    page = Path(SITES.ROOT, "docs/migration_kafka.md").read_text(encoding="utf-8")
+    page = (Path(__file__).resolve().parents[2] / "docs/migration_kafka.md").read_text(encoding="utf-8")
     properties = re.findall(r"```properties\n(clusters = .*?)```", page, re.S)[0] + (
         f"old.bootstrap.servers = {kafka.bootstrap()}\nnew.bootstrap.servers = {site.bootstrap()}\nold->new.topics = bulk\n"
         "offset.lag.max = 100\nnew.producer.compression.type = none\ntasks.max = 2\n")
@@ -72,7 +72,7 @@ def compare(options: argparse.Namespace, kafka: Any, site: Any) -> None:
         os.sync()
         # Under another name for the source, it does not find its position of the last round.
         named = re.sub(r"\bold\b", f"old{number}", properties)
-        with APACHE.Program(f"{options.data}/mirror", "org.apache.kafka.connect.mirror.MirrorMaker", named, ["java", "-Xmx1g"]) as mirror:
+        with APACHE_KAFKA.MirrorMaker(f"{options.data}/mirror", named, java=["java", "-Xmx1g"]) as mirror:
             results["MirrorMaker"].append(first_copy(site, "bulk", options.megabytes, [*site.pids(), mirror.start().process.pid]))
         site.synod("topic", "delete", "bulk")
         os.sync()

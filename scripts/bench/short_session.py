@@ -1,10 +1,9 @@
 """A ZooKeeper session over TLS that only pings, to see whether it survives a load."""
-import socket
 import ssl
-import struct
 import threading
+from typing import Any
 
-PING = struct.pack(">iii", 8, -2, 11)
+from kit import COORDINATOR_CLIENTS, WIRE
 
 
 class ShortSession:
@@ -20,21 +19,20 @@ class ShortSession:
         self.thread = threading.Thread(target=self.ping, daemon=True)
         self.thread.start()
 
-    def connect(self) -> ssl.SSLSocket:
-        connection = self.tls.wrap_socket(socket.create_connection(("127.0.0.1", self.port), 30), server_hostname="127.0.0.1")
-        connection.sendall(struct.pack(">iiqiqi16s?", 45, 0, 0, self.timeout_ms, self.id, 16, self.password, False))
-        granted, self.id, self.password = struct.unpack_from(">4xiq4x16s", receive(connection))
+    def connect(self) -> Any:
+        connection = COORDINATOR_CLIENTS.ZooKeeper(self.port, COORDINATOR_CLIENTS.Caller(context=self.tls), 30, timeout=self.timeout_ms,
+                                                   session=self.id, password=self.password)
+        granted, self.id, self.password = connection.timeout, connection.session, connection.password
         self.expired = granted <= 0
         if not self.expired and granted != self.timeout_ms:
             raise ConnectionError(f"the server granted a timeout of {granted} ms instead of {self.timeout_ms}")
-        connection.settimeout(self.timeout_ms / 1000 * 2 / 3)
+        connection.socket.settimeout(self.timeout_ms / 1000 * 2 / 3)
         return connection
 
     def ping(self) -> None:
         while not self.expired and not self.stopping.wait(self.timeout_ms / 1000 / 3):
             try:
-                self.connection.sendall(PING)
-                receive(self.connection)
+                self.connection.call(WIRE.PING)
             except OSError:
                 self.reconnections += 1
                 self.connection.close()
@@ -51,12 +49,3 @@ class ShortSession:
             self.connect().close()
         self.connection.close()
         return not self.expired
-
-
-def receive(connection: ssl.SSLSocket) -> bytes:
-    frame = b""
-    while len(frame) < 4 or len(frame) < 4 + int.from_bytes(frame[:4]):
-        if not (chunk := connection.recv(4096)):
-            raise ConnectionError("the server closed the connection")
-        frame += chunk
-    return frame[4:]

@@ -1,9 +1,6 @@
 """Real servers behind a proxy that delays their traffic, as between regions. The results give the rules of docs/sizing.md."""
-import asyncio
 import random
-import selectors
 import signal
-import threading
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +9,8 @@ from statistics import median
 
 from machine import BenchError
 from sizing_servers import Place, Servers, Writer, print_header, print_row
+
+from tests.harness.proxy import Direction, Proxy
 
 ROUND_TRIPS_MS = (2, 30, 80, 150)
 # Election timeouts, and the round trips at which they are tried, in ms.
@@ -25,64 +24,41 @@ PLACEMENTS = {"3 in three regions": "abc", "2 + 1, the leader among the 2": "aab
 
 
 class Network:
-    """The links between the servers of one ensemble. Its attributes may be changed at any time."""
+    """The links between the servers of one ensemble. `loss` and `stalled_until` may be changed at any time."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, round_trip_ms: int) -> None:
-        self._loop, self._random = loop, random.Random(1)
-        self.round_trip_ms = round_trip_ms
-        self.regions = {i: str(i) for i in range(5)}  # the round trip within a region is 2 ms
+    def __init__(self, round_trip_ms: int) -> None:
+        self._round_trip_ms, self.random = round_trip_ms, random.Random(1)
+        self._links: list[Link] = []
         self.loss = 0.0
         self.stalled_until: dict[int, float] = {}  # by server
 
     def route(self, a: int, b: int, port: int) -> int:
-        """Opens a port that relays a's connections to b."""
-        async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            with closing(writer):
-                await asyncio.sleep(self._round_trip(a, b))  # TCP's handshake
-                try:
-                    far_reader, far_writer = await asyncio.open_connection("127.0.0.1", port)
-                except OSError:
-                    return
-                await asyncio.gather(self._forward(a, b, reader, far_writer), self._forward(a, b, far_reader, writer))
+        """Opens a port that relays a's connections to b. At first each server has a region of its own."""
+        self._links.append(Link(self, (a, b), port))
+        self._links[-1].set_round_trip(self._round_trip_ms / 1000)
+        return self._links[-1].port
 
-        server = asyncio.run_coroutine_threadsafe(asyncio.start_server(relay, "127.0.0.1", 0), self._loop).result()
-        return int(server.sockets[0].getsockname()[1])
+    def place(self, regions: dict[int, str], round_trip_ms: int) -> None:
+        """The round trip within a region is 2 ms."""
+        for link in self._links:
+            a, b = link.ends
+            link.set_round_trip((2 if regions[a] == regions[b] else round_trip_ms) / 1000)
 
-    def _round_trip(self, a: int, b: int) -> float:
-        return (2 if self.regions[a] == self.regions[b] else self.round_trip_ms) / 1000
-
-    async def _forward(self, a: int, b: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """In order, as TCP does: what is lost holds up all that follows it."""
-        queue: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue()
-
-        async def receive() -> None:
-            data = b"begin"
-            while data:
-                try:
-                    data = await reader.read(1 << 16)
-                except OSError:
-                    data = b""
-                trip = self._round_trip(a, b)
-                sent = max(time.monotonic(), self.stalled_until.get(a, 0), self.stalled_until.get(b, 0))
-                lost = self._random.random() < self.loss
-                queue.put_nowait((sent + trip / 2 + (trip + RETRANSMISSION_SECONDS if lost else 0), data))
-
-        receiving = asyncio.create_task(receive())
-        with closing(writer):
-            while True:
-                due, data = await queue.get()
-                await asyncio.sleep(due - time.monotonic())
-                if not data or writer.is_closing():
-                    break
-                writer.write(data)
-        await receiving
+    def close(self) -> None:
+        for link in self._links:
+            link.close()
 
 
-def start_proxy_loop() -> asyncio.AbstractEventLoop:
-    """It runs until the process ends."""
-    loop = asyncio.SelectorEventLoop(selectors.SelectSelector())  # epoll would round each delay up to a millisecond
-    threading.Thread(target=loop.run_forever, daemon=True).start()
-    return loop
+class Link(Proxy):
+    def __init__(self, network: Network, ends: tuple[int, int], port: int) -> None:
+        self._network, self.ends = network, ends
+        super().__init__(0, port)
+
+    def hold(self, direction: Direction, data: bytes, offset: int) -> float:
+        """The proxy keeps the order, as TCP does: what is lost holds up all that follows it."""
+        stall = max(0, *(self._network.stalled_until.get(end, 0) - time.monotonic() for end in self.ends))
+        lost = self._network.random.random() < self._network.loss
+        return stall + (2 * direction.delay + RETRANSMISSION_SECONDS if lost else 0)
 
 
 def median_write_ms(servers: Servers, at: int) -> float:
@@ -90,14 +66,13 @@ def median_write_ms(servers: Servers, at: int) -> float:
         return 1000 * median(writer.write() for _ in range(7))
 
 
-def latency(place: Place, loop: asyncio.AbstractEventLoop, regions: str) -> list[str]:
-    network, cells = Network(loop, 2), []
-    with Servers(place, voters=len(regions), keys=SMALL, route=network.route) as servers:
+def latency(place: Place, regions: str) -> list[str]:
+    network, cells = Network(2), []
+    with closing(network), Servers(place, voters=len(regions), keys=SMALL, route=network.route) as servers:
         leader = servers.leader()
         order = [leader, *(i for i in servers.all if i != leader)]
-        network.regions = dict(zip(order, regions, strict=True))
         for round_trip_ms in ROUND_TRIPS_MS:
-            network.round_trip_ms = round_trip_ms
+            network.place(dict(zip(order, regions, strict=True)), round_trip_ms)
             cells.append(" / ".join(f"{median_write_ms(servers, at):.0f}" for at in (leader, order[-1])))
         if servers.leader() != leader:
             raise BenchError(f"the leader changed while latency was measured; see {place.directory}/server-*/log")
@@ -126,10 +101,10 @@ def failover_ms(servers: Servers, number: int) -> float:
     return 1000 * took
 
 
-def failover(place: Place, loop: asyncio.AbstractEventLoop, round_trip_ms: int, timeouts: Sequence[int], trials: int) -> list[str]:
-    network = Network(loop, round_trip_ms)
+def failover(place: Place, round_trip_ms: int, timeouts: Sequence[int], trials: int) -> list[str]:
+    network = Network(round_trip_ms)
     keys = [*SMALL, f"electionTimeoutMin={timeouts[0]}", f"electionTimeoutMax={timeouts[1]}"]
-    with Servers(place, keys=keys, route=network.route) as servers:
+    with closing(network), Servers(place, keys=keys, route=network.route) as servers:
         if median_write_ms(servers, servers.leader()) < round_trip_ms:
             raise BenchError("the servers do not use the proxy")
         lossy = elections_during(servers, lambda _: setattr(network, "loss", LOSS), 3 * trials)
@@ -148,13 +123,12 @@ def regions(place: Place, scale: float) -> None:
 
     trials = max(1, int(5 * scale))
     cases = [(round_trip, timeouts) for timeouts, round_trips in ELECTION_TIMEOUTS.items() for round_trip in round_trips]
-    loop = start_proxy_loop()
     with ThreadPoolExecutor(len(cases)) as pool:
-        latencies = [pool.submit(latency, own(n), loop, placement) for n, placement in enumerate(PLACEMENTS.values())]
+        latencies = [pool.submit(latency, own(n), placement) for n, placement in enumerate(PLACEMENTS.values())]
         print_header("Write in ms, at the leader / at a remote server", *(f"{round_trip} ms" for round_trip in ROUND_TRIPS_MS))
         for title, row in zip(PLACEMENTS, latencies, strict=True):
             print_row(title, *row.result())
-        failovers = [pool.submit(failover, own(n), loop, *case, trials) for n, case in enumerate(cases)]
+        failovers = [pool.submit(failover, own(n), *case, trials) for n, case in enumerate(cases)]
         print_header("Round trip", "Election timeouts", f"Elections in {3 * trials} s with {LOSS * 100:.0f} % loss",
                      f"Stalls of {STALL_SECONDS} s that cause one", "Leader killed", "Leader silent")
         for row in failovers:

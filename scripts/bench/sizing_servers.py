@@ -4,8 +4,6 @@ import json
 import os
 import re
 import shutil
-import socket
-import struct
 import subprocess
 import time
 from collections.abc import Callable, Sequence
@@ -14,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import ensembles
+from kit import COORDINATOR_CLIENTS, WIRE
 from machine import BenchError
 
 ENSEMBLES: Any = ensembles  # it has no type annotations
@@ -201,7 +200,7 @@ class Writer:
 
     def __init__(self, port: int) -> None:
         self._port = port
-        self._connection: socket.socket | None = None
+        self._connection: Any = None
         self.write()
 
     def write(self) -> float:
@@ -210,14 +209,13 @@ class Writer:
         while time.monotonic() < started + 60:
             try:
                 if self._connection is None:
-                    self._connection = socket.create_connection(("127.0.0.1", self._port), 60)
-                    self._exchange(struct.pack(">iqiqi16s", 0, 0, 40_000, 0, 16, b""))
-                reply = self._exchange(struct.pack(">iii1si100si", 1, 5, 1, b"/", 100, os.urandom(100), -1))
+                    self._connection = COORDINATOR_CLIENTS.ZooKeeper(self._port, timeout=40_000)
+                error, _ = self._connection.call(WIRE.SET_DATA, WIRE.string("/") + WIRE.buffer(os.urandom(100)) + WIRE.integer(-1))
             except OSError:
                 self._disconnect()
                 time.sleep(0.005)
                 continue
-            if error := struct.unpack_from(">12xi", reply)[0]:
+            if error != "Ok":
                 raise BenchError(f"a write at port {self._port} failed with error {error}")
             return time.monotonic() - started
         raise BenchError(f"no write was acknowledged at port {self._port} for 60 s")
@@ -233,23 +231,13 @@ class Writer:
     def close(self) -> None:
         with suppress(OSError):
             if self._connection is not None:
-                self._exchange(struct.pack(">ii", 1, -11))
+                self._connection.call(WIRE.CLOSE_SESSION)
         self._disconnect()
 
     def _disconnect(self) -> None:
         if self._connection is not None:
             self._connection.close()
         self._connection = None
-
-    def _exchange(self, request: bytes) -> bytes:
-        assert self._connection is not None
-        self._connection.sendall(len(request).to_bytes(4) + request)
-        frame = b""
-        while len(frame) < 4 + int.from_bytes(frame[:4]):
-            if not (chunk := self._connection.recv(4096)):
-                raise ConnectionError("the server closed the connection")
-            frame += chunk
-        return frame[4:]
 
 
 def print_row(*cells: object) -> None:

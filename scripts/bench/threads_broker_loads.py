@@ -9,14 +9,15 @@ import os
 import random
 import re
 import ssl
-import struct
 import subprocess
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import replace
+from typing import Any
 
 import kafka_aborted
+from kit import KAFKA_WIRE, port_of
 from machine import BenchError
 from thread_times import SAMPLE_SECONDS, Measurement, Meter, Usage, usage
 from threads_systems import Brokers
@@ -77,17 +78,17 @@ def feed(producer: Client, blocks: Iterable[bytes]) -> int:
     return records
 
 
-def write_quietly(connection: kafka_aborted.Connection, deadline: float, milliseconds: list[float]) -> int:
+def write_quietly(connection: Any, deadline: float, milliseconds: list[float]) -> int:
     """Adds the latency of each write to `milliseconds`. Its records do not count as load."""
-    batch = kafka_aborted.batch(struct.pack(">qh", -1, -1), -1, False)
-    request = struct.pack(">hhi", -1, -1, 30_000) + kafka_aborted.PARTITION + struct.pack(">i", len(batch)) + batch
+    request = KAFKA_WIRE.encode("Produce", 3, **kafka_aborted.produce_request(kafka_aborted.batch(-1, -1, -1, False)))
     while not milliseconds or time.monotonic() < deadline:
         begun = time.monotonic()
-        connection.send(kafka_aborted.PRODUCE, 3, request)
-        reply = connection.receive()
+        reply = connection.exchange(request)
         milliseconds.append((time.monotonic() - begun) * 1000)
-        if error := struct.unpack_from(">h", reply, len(kafka_aborted.PARTITION))[0]:
-            raise BenchError(f"a write of the quiet client failed with error {error}")
+        if reply is None:
+            raise BenchError("the broker closed the quiet client's connection")
+        if errors := KAFKA_WIRE.errors(KAFKA_WIRE.decode("Produce", 3, reply)):
+            raise BenchError(f"a write of the quiet client failed with the errors {errors}")
         time.sleep(QUIET_PAUSE_SECONDS)
     return 0
 
@@ -168,7 +169,7 @@ class BrokerLoads:
         return Measurement(megabytes, megabytes / used.elapsed, used)
 
     def _quiet(self, row: str, seconds: float) -> Measurement:
-        connection = kafka_aborted.Connection(self._brokers.tls, ssl.create_default_context(cafile=self._brokers.trust_store))
+        connection = KAFKA_WIRE.Connection(port_of(self._brokers.tls), context=ssl.create_default_context(cafile=self._brokers.trust_store))
         milliseconds: list[float] = []
         result = self._produce(row, lambda: blocks_until(time.monotonic() + seconds),
                                lambda: write_quietly(connection, time.monotonic() + seconds, milliseconds))

@@ -5,8 +5,8 @@ import sys
 
 from kazoo.client import KazooClient, KazooState
 
-from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
-from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.console_api import TOKEN, WRITE, Api, check, equal, eventually, main
 
 SECONDS = 60
 HEALTH = ("region", "Health")

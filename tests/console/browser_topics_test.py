@@ -7,8 +7,8 @@ from pathlib import Path
 from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
 
-from tests.console.api import TOKEN, WRITE, alone, check, equal, main
-from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.console_api import TOKEN, WRITE, alone, check, equal, main
 from tests.harness.transactional import Producer
 
 HTML = "<img src=x onerror=alert(1)>"

@@ -8,8 +8,8 @@ import urllib.parse
 from kazoo.client import KazooClient
 from kazoo.security import make_digest_acl
 
-from tests.console.api import Api, alone, check, equal, eventually, main
-from tests.console.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.browser import NARROW, WIDE, Browser, Keys, checked
+from tests.harness.console_api import Api, alone, check, equal, eventually, main
 
 CHILDREN = 250
 DATA = ("group", "Data")

@@ -11,7 +11,7 @@ from kazoo.client import KazooClient, KazooState
 from kazoo.security import make_digest_acl
 
 from tests import ROOT
-from tests.console.api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
+from tests.harness.console_api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
 
 SECONDS = 60
 

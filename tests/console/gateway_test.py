@@ -7,7 +7,7 @@ import socket
 import sys
 import time
 
-from tests.console.api import SPEC_FILE, TOKEN, WRITE, Api, alone, check, equal, eventually, main, operations, run
+from tests.harness.console_api import SPEC_FILE, TOKEN, WRITE, Api, alone, check, equal, eventually, main, operations, run
 from tests.harness.pki import Authority
 
 LEVELS = ["off", "status", "read", "write"]

@@ -18,7 +18,7 @@ import unittest.mock
 import kafka
 
 from tests import BIN
-from tests.console.api import Api, alone, check, equal, eventually, main, run
+from tests.harness.console_api import Api, alone, check, equal, eventually, main, run
 from tests.harness.pki import Authority
 
 SECONDS = 60

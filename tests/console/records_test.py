@@ -6,8 +6,8 @@ import random
 import sys
 import types
 
-from tests.console.api import TOKEN, WRITE, Api, check, equal, eventually, main
 from tests.console.topics_test import SECONDS, client_options, commit, consumer, create, produce, synod, until
+from tests.harness.console_api import TOKEN, WRITE, Api, check, equal, eventually, main
 from tests.harness.transactional import Producer
 
 COUNT = 3000

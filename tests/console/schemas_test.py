@@ -11,10 +11,10 @@ import types
 from pathlib import Path
 
 from tests import CLIENTS, ROOT
-from tests.console.api import WRITE, Api, check, equal, main, run
-from tests.console.browser import Browser, Keys, checked
 from tests.console.schema_registry import LOGIN, Registry
 from tests.console.topics_test import create, produce
+from tests.harness.browser import Browser, Keys, checked
+from tests.harness.console_api import WRITE, Api, check, equal, main, run
 from tests.harness.pki import Authority
 
 WRITTEN = {

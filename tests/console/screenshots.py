@@ -19,8 +19,8 @@ from kafka.structs import OffsetAndMetadata
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.console.api import WRITE, Site
-from tests.console.browser import NARROW, WIDE, Browser
+from tests.harness.browser import NARROW, WIDE, Browser
+from tests.harness.console_api import WRITE, Site
 
 CONFIG = "/config/checkout"
 PAGES = {

@@ -4,9 +4,9 @@ import sys
 import types
 from pathlib import Path
 
-from tests.console.api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
-from tests.console.browser import Browser, Keys, checked
 from tests.console.topics_test import SECONDS, create, until
+from tests.harness.browser import Browser, Keys, checked
+from tests.harness.console_api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
 from tests.harness.transactional import Producer
 
 BROKERS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",

@@ -21,7 +21,8 @@ from kazoo.exceptions import KazooException
 from kazoo.protocol.states import KazooState
 
 from tests import BIN
-from tests.console.api import alone, check, equal, eventually, main, run
+from tests.harness import wire
+from tests.harness.console_api import alone, check, equal, eventually, main, run
 
 DEADLINE_SECONDS = 60
 WIDE = "/" + "表" * 60 + "/end"
@@ -221,7 +222,7 @@ def sessions_are_listed_and_shown(site):
 
 
 def the_list_has_all_pages(site):
-    request = struct.pack(">iiqiqi16s", 44, 0, 0, 600_000, 0, 16, b"")
+    request = wire.frame(wire.connect_request(timeout=600_000, read_only=None))
     names = set()
     for _ in range(21):
         with contextlib.ExitStack() as stack:

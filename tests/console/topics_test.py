@@ -13,7 +13,7 @@ import types
 import kafka
 from kazoo.client import KazooClient
 
-from tests.console.api import TOKEN, Api, alone, check, equal, eventually, main, run
+from tests.harness.console_api import TOKEN, Api, alone, check, equal, eventually, main, run
 
 READ = {"admin.console.access": "read"}
 SECONDS = 60

@@ -3,8 +3,8 @@ import json
 import re
 import sys
 
-from tests.console.api import check, equal, eventually, main, run
 from tests.console.topics_test import SECONDS, create, read_tail, until, values, with_brokers
+from tests.harness.console_api import check, equal, eventually, main, run
 from tests.harness.servers import page
 from tests.harness.transactional import Producer
 

@@ -16,7 +16,7 @@ from kazoo.client import KazooClient
 from kazoo.exceptions import CancelledError
 from kazoo.security import make_acl, make_digest_acl
 
-from tests.console.api import WRITE, Api, alone, check, equal, eventually, main
+from tests.harness.console_api import WRITE, Api, alone, check, equal, eventually, main
 
 ALICE, BOB = "alice:secret", "bob:other"
 DATA_MAX = 1048575

@@ -18,7 +18,8 @@ import time
 from tests import ROOT, module_command
 from tests.harness.java import JAVA
 from tests.harness.report import EnsembleError
-from tests.harness.servers import Process, four_letters, grants_session, mode_of, read_log, write_config, write_myid
+from tests.harness.servers import Process, four_letters, mode_of, read_log, write_config, write_myid
+from tests.harness.coordinator_clients import grants_session
 from tests.support.supervise import ensure_supervised
 
 __all__ = ["Ensemble", "EnsembleError", "Scratch", "arguments", "four_letters"]

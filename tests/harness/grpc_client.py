@@ -15,12 +15,13 @@ from tests.harness.servers import DEADLINE_SECONDS
 
 
 @functools.cache
-def protos():
-    """The descriptors of proto/, and all RPCs by their full name."""
+def protos(descriptor_set=None):
+    """The descriptors of proto/, or those in a file that protoc wrote, and all RPCs by their full name."""
     root = Path(ROOT, "proto")
     with tempfile.NamedTemporaryFile() as output:
-        subprocess.run(["protoc", f"-I{root}", "--include_imports", f"-o{output.name}", *map(str, root.rglob("*.proto"))], check=True)
-        files = descriptor_pb2.FileDescriptorSet.FromString(output.read()).file
+        if descriptor_set is None:
+            subprocess.run(["protoc", f"-I{root}", "--include_imports", f"-o{output.name}", *map(str, root.rglob("*.proto"))], check=True)
+        files = descriptor_pb2.FileDescriptorSet.FromString(Path(descriptor_set or output.name).read_bytes()).file
     pool = descriptor_pool.DescriptorPool()
     for file in files:
         pool.Add(file)
@@ -32,9 +33,10 @@ def protos():
 class Grpc(contextlib.AbstractContextManager):
     """Messages are dictionaries in protobuf's JSON mapping."""
 
-    def __init__(self, port, caller=ANONYMOUS):
+    def __init__(self, port, caller=ANONYMOUS, descriptor_set=None):
         self.credentials = [{"scheme": "digest", "credential": encoded(caller.password)}] if caller.password else []
-        self._factory = message_factory.MessageFactory(protos()[0])
+        self._pool, self._methods = protos(descriptor_set) if descriptor_set else protos()
+        self._factory = message_factory.MessageFactory(self._pool)
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
         if caller.authority:
             files = [caller.authority.cert, *([caller.certificate.key, caller.certificate.cert] if caller.certificate else [])]
@@ -47,21 +49,21 @@ class Grpc(contextlib.AbstractContextManager):
     def __exit__(self, *_):
         self._channel.close()
 
-    def _open(self, name, messages):
-        pool, methods = protos()
+    def invoke(self, name, argument, kind="stream_stream"):
+        """`kind` is a method of grpc.Channel, which decides whether the argument and the result are messages or iterators."""
         request, reply = (
-            self._factory.GetPrototype(pool.FindMessageTypeByName(kind[1:]))
-            for kind in (methods[name].input_type, methods[name].output_type)
+            self._factory.GetPrototype(self._pool.FindMessageTypeByName(message[1:]))
+            for message in (self._methods[name].input_type, self._methods[name].output_type)
         )
-        return self._channel.stream_stream(
+        return getattr(self._channel, kind)(
             "/{}/{}".format(*name.rsplit(".", 1)),
             lambda fields: json_format.ParseDict(fields, request()).SerializeToString(),
             lambda data: json_format.MessageToDict(reply.FromString(data), preserving_proto_field_name=True),
-        )(messages, timeout=DEADLINE_SECONDS)
+        )(argument, timeout=DEADLINE_SECONDS)
 
     def stream(self, name, **fields):
         """The replies to one request."""
-        return self._open(name, iter([{**fields, "credentials": self.credentials}]))
+        return self.invoke(name, iter([{**fields, "credentials": self.credentials}]))
 
     def call(self, name, **fields):
         """The name of the status, and the first reply or the error's message."""
@@ -80,7 +82,7 @@ class Grpc(contextlib.AbstractContextManager):
         """Sends one request on a new session. The name of the status, and all items up to the reply."""
         outgoing, items = queue.SimpleQueue(), []
         outgoing.put({"connect": {"credentials": self.credentials, **connect}})
-        replies = self._open("synod.v1.Coordination.Session", iter(outgoing.get, None))
+        replies = self.invoke("synod.v1.Coordination.Session", iter(outgoing.get, None))
         try:
             while not any("reply" in item for item in items):
                 message = next(replies)

@@ -6,9 +6,10 @@ import subprocess
 import sys
 
 from tests import BIN
+from tests.harness.coordinator_clients import grants_session
 from tests.harness.ensemble import Scratch
 from tests.harness.report import Report, check, equal, eventually
-from tests.harness.servers import DEADLINE_SECONDS, Process, grants_session, page, write_config, write_myid
+from tests.harness.servers import DEADLINE_SECONDS, Process, page, write_config, write_myid
 
 __all__ = ["DEADLINE_SECONDS", "TOKEN", "Broker", "Coordinator", "Site", "check", "equal", "eventually", "main", "run"]
 
@@ -142,6 +143,20 @@ class Site:
         return [*self.brokers.values(), *self.coordinators.values()]
 
 
+def start_tls_ensemble(site, key_store, trust_store, size=1, settings=None):
+    """Each server's client port is its secureClientPort."""
+    servers = [site.coordinator(number) for number in range(1, size + 1)]
+    for server in servers:
+        server.configure(servers, {"secureClientPort": server.port, "ssl.keyStore.location": key_store,
+                                   "ssl.trustStore.location": trust_store, **(settings or {})}).start()
+    return [server.wait_ready() for server in servers]
+
+
+def print_logs(site):
+    for host in site.hosts():
+        print("\n".join(f"    {host.name}: {line}" for line in host.log().splitlines()[-12:]))
+
+
 def main(name, tests, only=None):
     """Runs each `test(site)` on a new site, or those whose name contains `only` (default: the first argument); returns the exit code."""
     scratch, report = Scratch(name), Report("".join(sys.argv[1:2]) if only is None else only)
@@ -149,8 +164,7 @@ def main(name, tests, only=None):
         site = Site(os.path.join(scratch.path, test.__name__))
         try:
             if not report.run(test.__name__, test, site):
-                for host in site.hosts():
-                    print("\n".join(f"    {host.name}: {line}" for line in host.log().splitlines()[-12:]))
+                print_logs(site)
         finally:
             for host in site.hosts():
                 host.stop()

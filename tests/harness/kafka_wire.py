@@ -1,11 +1,12 @@
 """A client that sends any Kafka request in any version. Messages are dicts with the field names of broker/protocol/messages.txt."""
+import contextlib
 import os
-import socket
 import struct
 
 from broker.protocol import generate
 from tests import ROOT
-from tests.harness.hosts import DEADLINE_SECONDS, equal
+from tests.harness.report import equal
+from tests.harness.servers import DEADLINE_SECONDS, connect, read_frame
 
 APIS = {api.name: api for api in generate.parse(os.path.join(ROOT, "broker", "protocol", "messages.txt"))}
 FORMATS = {"bool": ">?", "i8": ">b", "i16": ">h", "i32": ">i", "i64": ">q", "f64": ">d", "uuid": "16s"}
@@ -97,40 +98,73 @@ class Codec:
         return values
 
 
-class Connection:
-    """To a port on loopback. With a user it authenticates by PLAIN."""
+def sized(data):
+    return struct.pack(">i", len(data)) + data
 
-    def __init__(self, port, user=None, password=None, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS, (source, 0))
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+def header(api, version, client_id=None):
+    name = struct.pack(">h", -1) if client_id is None else struct.pack(">h", len(client_id.encode())) + client_id.encode()
+    return struct.pack(">hhi", api.key, version, 1) + name + b"\0" * (version >= api.flexible)
+
+
+def encode(api_name, version, client_id=None, /, **values):
+    """A request as it is sent, with its length."""
+    api = APIS[api_name]
+    return sized(header(api, version, client_id) + Codec(api, version).write(api.messages["Request"], values))
+
+
+def decode(api_name, version, frame):
+    """A response, given without its length."""
+    api = APIS[api_name]
+    codec = Codec(api, version, frame)
+    codec.take(4 + (codec.flexible and api.name != "ApiVersions"))
+    response = codec.read(api.messages["Response"])
+    equal(codec.at, len(codec.data), f"bytes read of the response to {api.name}")
+    return response
+
+
+class Connection(contextlib.AbstractContextManager):
+    """To a port on loopback. With a user it authenticates by PLAIN, and with an ssl.SSLContext it uses TLS."""
+
+    def __init__(self, port, user=None, password=None, source=None, *, client_id=None, context=None, seconds=DEADLINE_SECONDS):
+        self.socket, self.client_id = connect(port, context, source, seconds), client_id
         self.file, self.asked = self.socket.makefile("rb"), None
         if user:
             equal(self.ask("SaslHandshake", mechanism="PLAIN")["error_code"], 0)
             equal(self.ask("SaslAuthenticate", auth_bytes=f"\0{user}\0{password}".encode())["error_code"], 0)
 
+    def __exit__(self, *_):
+        self.close()
+
+    def close(self):
+        self.file.close()
+        self.socket.close()
+
     def send(self, api_name, version=None, /, **values):
         """In the newest version of the codec, unless one is given."""
-        api = APIS[api_name]
-        self.asked = api, api.last if version is None else version
-        codec = Codec(*self.asked)
-        frame = struct.pack(">hhih", api.key, codec.version, 1, -1) + b"\0" * codec.flexible + codec.write(api.messages["Request"], values)
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
+        self.asked = api_name, APIS[api_name].last if version is None else version
+        self.socket.sendall(encode(*self.asked, self.client_id, **values))
 
     def receive(self):
         """None if the broker closes the connection."""
-        size = self.file.read(4)
-        if not size:
-            return None
-        api, version = self.asked
-        codec = Codec(api, version, self.file.read(struct.unpack(">i", size)[0]))
-        codec.take(4 + (codec.flexible and api.name != "ApiVersions"))
-        response = codec.read(api.messages["Response"])
-        equal(codec.at, len(codec.data), f"bytes read of the response to {api.name}")
-        return response
+        frame = read_frame(self.file)
+        return None if frame is None else decode(*self.asked, frame)
 
     def ask(self, api_name, version=None, /, **values):
         self.send(api_name, version, **values)
         return self.receive()
+
+    def exchange(self, data=b""):
+        """Sends bytes as they are. Returns the next response undecoded, or None if the broker closes or resets the connection."""
+        with contextlib.suppress(ConnectionResetError, BrokenPipeError):
+            self.socket.sendall(data)
+            return read_frame(self.file)
+        return None
+
+    def call(self, key, version, body):
+        """Sends an encoded body. Returns what follows the response's correlation id."""
+        api = next(api for api in APIS.values() if api.key == key)
+        return self.exchange(sized(header(api, version, self.client_id) + body))[4:]
 
 
 def errors(response):

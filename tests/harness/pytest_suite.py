@@ -1,10 +1,43 @@
-"""Runs a module of pytest tests as a suite: if __name__ == "__main__": sys.exit(run_pytest(__file__))"""
+"""Runs a module of pytest tests as a suite, and gives its tests the fixture `site`:
+
+    def test_a_znode_is_created(site):
+        site.start_ensemble(1)
+        site.synod("create", "/a")
+
+    if __name__ == "__main__":
+        sys.exit(run_pytest(__file__))
+"""
+import os
 import sys
 
 import pytest
 
+from tests.harness.ensemble import Scratch
+from tests.harness.hosts import Site, print_logs
 from tests.harness.report import Report
 from tests.support.supervise import ensure_supervised
+
+
+def running_site(request, base_port=21000):
+    """The body of a fixture of any scope. After a failure it prints the ends of the servers' logs, and keeps their directories."""
+    scratch, failures = Scratch("site"), request.session.testsfailed
+    site = Site(os.path.join(scratch.path, "site"), base_port)
+    yield site
+    failed = request.session.testsfailed > failures
+    try:
+        if failed:
+            print_logs(site)
+    finally:
+        for host in site.hosts():
+            host.stop()
+    scratch.end(failed)
+
+
+class _Fixtures:
+    @pytest.fixture
+    def site(self, request):
+        """A new hosts.Site for each test."""
+        yield from running_site(request)
 
 
 class _Reporter:
@@ -31,5 +64,6 @@ def run_pytest(path):
     """The exit code. Arguments of the process, such as `-k NAME`, go to pytest."""
     ensure_supervised()
     reporter = _Reporter()
-    code = pytest.main([path, "-s", "-p", "no:terminal", "-p", "no:cacheprovider", "--import-mode=importlib", *sys.argv[1:]], [reporter])
+    options = ["-s", "-p", "no:terminal", "-p", "no:cacheprovider", "--import-mode=importlib"]
+    code = pytest.main([path, *options, *sys.argv[1:]], [reporter, _Fixtures()])
     return reporter.report.end() or int(code)

@@ -2,17 +2,12 @@
 import base64
 import hashlib
 import hmac
-import socket
-import struct
 
-from tests.harness.hosts import DEADLINE_SECONDS, equal
+from tests.harness import kafka_wire
+from tests.harness.report import equal
 
 PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
 SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
-
-
-def string(text):
-    return struct.pack(">h", len(text.encode())) + text.encode()
 
 
 def sasl_port(broker):
@@ -27,36 +22,18 @@ def sasl_listener(broker, jaas):
             **{f"listener.name.client.{mechanism.lower()}.sasl.jaas.config": entry for mechanism, entry in jaas.items()}}
 
 
-class Connection:
-    """A context manager."""
+class Connection(kafka_wire.Connection):
+    """It has sent the handshake for `mechanism`."""
 
-    def __init__(self, port, mechanism=None, client_id="test"):
-        self.socket, self.client_id = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS), client_id
-        self.input = self.socket.makefile("rb")
-        if mechanism:
-            equal(self.call(17, 1, string(mechanism))[:2], b"\0\0", f"the error of the handshake for {mechanism}")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.input.close()
-        self.socket.close()
-
-    def send(self, key, version, body):
-        frame = struct.pack(">hhi", key, version, 1) + string(self.client_id) + body
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-
-    def call(self, key, version, body):
-        self.send(key, version, body)
-        return self.input.read(struct.unpack(">i", self.input.read(4))[0])[4:]
+    def __init__(self, port, mechanism, client_id="test"):
+        super().__init__(port, client_id=client_id)
+        equal(self.ask("SaslHandshake", 1, mechanism=mechanism)["error_code"], 0, f"the error of the handshake for {mechanism}")
 
     def authenticate(self, message):
         """The server's message, or None after a refusal, whose code and text are kept in `refusal`."""
-        reply = self.call(36, 0, struct.pack(">i", len(message)) + message)
-        code, size = struct.unpack_from(">hh", reply)
-        self.refusal = reply[:4 + max(size, 0)]
-        return None if code else reply[len(self.refusal) + 4:]
+        reply = self.ask("SaslAuthenticate", 0, auth_bytes=message)
+        self.refusal = reply["error_code"], reply["error_message"]
+        return None if reply["error_code"] else reply["auth_bytes"]
 
     def scram_first(self, user, header="n,,", extensions=""):
         """The attributes of the server's first message, or None."""

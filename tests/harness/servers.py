@@ -5,7 +5,6 @@ import re
 import signal
 import socket
 import ssl
-import struct
 import subprocess
 import urllib.request
 from pathlib import Path
@@ -37,6 +36,25 @@ def read_log(directory):
     return ""
 
 
+def connect(port, context=None, source=None, seconds=DEADLINE_SECONDS):
+    """A socket to a port on loopback, with TLS if an ssl.SSLContext is given."""
+    plain = socket.create_connection(("127.0.0.1", port), seconds, source and (source, 0))
+    plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return plain if context is None else context.wrap_socket(plain, server_hostname="localhost")
+
+
+def read_frame(stream):
+    """The next message of ZooKeeper's or Kafka's protocol, without its length; None if the connection is closed before it begins."""
+    length = stream.read(4)
+    if not length:
+        return None
+    size = int.from_bytes(length, "big")
+    frame = stream.read(size)
+    if len(length) + len(frame) < 4 + size:
+        raise ConnectionAbortedError("the server closed the connection in the middle of a message")
+    return frame
+
+
 def ask(address, word, seconds=30):
     """The answer to a four-letter word, to the end of the connection."""
     with socket.create_connection(address, seconds) as connection:
@@ -55,26 +73,6 @@ def mode_of(port, timeout=2.0):
     """leader, follower and so on, or None if the server does not serve."""
     found = re.search(r"^Mode: (\S+)", four_letters(port, "srvr", timeout) or "", re.M)
     return found and found[1]
-
-
-def grants_session(port, timeout=2.0):
-    """Whether a server gives a session, which takes a quorum; the session is closed again."""
-    try:
-        with socket.create_connection(("127.0.0.1", port), timeout) as s:
-            s.settimeout(timeout)
-            s.sendall(struct.pack(">iiqiqi16s?", 45, 0, 0, 10000, 0, 16, b"", False))
-            answer = b""
-            while len(answer) < 41:
-                piece = s.recv(64)
-                if not piece:
-                    return False
-                answer += piece
-            granted = struct.unpack_from(">i", answer, 8)[0] > 0
-            s.sendall(struct.pack(">iii", 8, 1, -11))
-            s.recv(64)
-            return granted
-    except OSError:
-        return False
 
 
 def _opener():

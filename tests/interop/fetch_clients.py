@@ -8,13 +8,11 @@ import functools
 import sys
 
 from tests import CLIENTS
-from tests.harness import drivers, java, registries
+from tests.harness import apache_kafka, confluent, drivers, java, registries, zookeepers
 from tests.harness.report import EnsembleError, Unavailable
-from tests.migration import link_sites, zookeepers
 
 # The newest releases. The other suites of the Python client use Debian's, which are the oldest that it supports.
 WHEELS = ("grpcio==1.86.1", "protobuf==7.37.1", "setuptools==84.2.1")
-SERIALIZERS = ("confluent-kafka[avro,json,protobuf]==2.16.2", "protobuf==7.37.1")
 
 
 def main():
@@ -23,10 +21,10 @@ def main():
     clients = {
         "Curator": java.curator_class_path,
         "ZooKeeper's server": functools.partial(zookeepers.class_path, zookeepers.LATEST),
-        "Kafka's server": link_sites.kafka_class_path,
+        "Kafka's server": apache_kafka.server_class_path,
         "Kafka Streams": drivers.streams_class_path,
         "the Python client's dependencies": lambda: registries.wheels(WHEELS, CLIENTS / "wheels"),
-        "Confluent's serializers": lambda: registries.python_packages(SERIALIZERS, CLIENTS / "serializers"),
+        "Confluent's serializers": confluent.install,
         "kafkajs": drivers.kafkajs_modules,
         **{f"Kafka's Java client {version}": functools.partial(drivers.java, version) for version in drivers.JAVA_VERSIONS},
         **{f"Kafka's tools {version}": functools.partial(drivers.tools, version) for version in drivers.JAVA_VERSIONS},

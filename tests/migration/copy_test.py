@@ -9,19 +9,10 @@ import zlib
 
 from kazoo.security import make_acl
 
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.wire import buffer
+from tests.harness.zookeepers import LATEST, SUPER, SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration.trees import assert_same, connected, fill, picture
-from tests.migration.zookeepers import (
-    DEADLINE_SECONDS,
-    LATEST,
-    SUPER,
-    SUPER_SETTINGS,
-    ZooKeeperEnsemble,
-    check,
-    equal,
-    eventually,
-    main,
-    run,
-)
 
 AS_SUPER = ["--auth", f"digest:{SUPER}"]
 # Each test has a subtree of its own in it.
@@ -133,18 +124,15 @@ def keep_completes_an_interrupted_copy(site):
 
 def large_counters_and_zxids_go_on(site):
     """ZooKeeper 3.9 starts from files in epoch 1,000,000, far above the clock floor, with nearly the highest counters."""
-    def text(value):
-        return struct.pack(">i", len(value)) + value
-
     zxid, counter = 1_000_000 << 32, 2**31 - 2
     with ZooKeeperEnsemble(os.path.join(site.path, "late"), LATEST, ids=(1,), base_port=25100) as late:
         nodes = [(b"", 1), (b"/q", counter), (b"/zookeeper", 0), (b"/zookeeper/quota", 0)]
         body = b"ZKSN" + struct.pack(">iqii", 2, -1, 0, 0)
-        body += b"".join(text(path) + text(b"") + struct.pack(">qqqqqiiiqq", -1, 1, 1, 5, 6, 2**31 - 1, created, 7, 0, 1)
-                         for path, created in nodes) + text(b"/")
+        body += b"".join(buffer(path) + buffer(b"") + struct.pack(">qqqqqiiiqq", -1, 1, 1, 5, 6, 2**31 - 1, created, 7, 0, 1)
+                         for path, created in nodes) + buffer(b"/")
         os.makedirs(os.path.join(late.servers[0].data, "version-2"))
         with open(os.path.join(late.servers[0].data, "version-2", f"snapshot.{zxid:x}"), "wb") as file:
-            file.write(body + struct.pack(">q", zlib.adler32(body)) + text(b"/"))
+            file.write(body + struct.pack(">q", zlib.adler32(body)) + buffer(b"/"))
         late.start()
         with both(site) as (_, new):
             # Such numbers hinder a restore, so ADMIN, which everybody has here, is not enough.

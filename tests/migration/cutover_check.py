@@ -12,10 +12,13 @@ import time
 from kazoo.exceptions import ConnectionLoss
 
 from tests.harness import pki
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.java import JAVA
+from tests.harness.servers import four_letters
+from tests.harness.zookeepers import DEBIAN, LATEST, SUPER
 from tests.migration.cutover import freeze
 from tests.migration.cutover_test import UNDONE, Move, Terminal, Writer, then
 from tests.migration.trees import connected
-from tests.migration.zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, LATEST, SUPER, check, equal, eventually, four_letters, main
 
 JAAS = """QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_peer="secret"; };
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="peer" password="secret"; };

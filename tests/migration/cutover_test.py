@@ -16,24 +16,13 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from tests import BIN
-from tests.harness.java import probe
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.harness.java import JAVA, probe
 from tests.harness.proxy import Proxy
+from tests.harness.servers import four_letters
+from tests.harness.zookeepers import DEBIAN, LATEST, SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration.cutover import Hook, freeze
 from tests.migration.trees import assert_same, connect, connected, fill, picture
-from tests.migration.zookeepers import (
-    DEADLINE_SECONDS,
-    DEBIAN,
-    JAVA,
-    LATEST,
-    SUPER_SETTINGS,
-    TOKEN,
-    ZooKeeperEnsemble,
-    check,
-    equal,
-    eventually,
-    four_letters,
-    main,
-)
 
 SYNOD_SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000, "awaitMigration": "true"}
 # Frozen followers must outlast the slowest run of a test.

@@ -9,9 +9,11 @@ import zlib
 from pathlib import Path
 from unittest import mock
 
+from tests.harness.hosts import check, equal, eventually, main, run
+from tests.harness.wire import buffer
+from tests.harness.zookeepers import DEBIAN, LATEST, ZooKeeperEnsemble
 from tests.migration.importing import FUZZY, SETTINGS, Source, fingerprint, handshake, import_files, says
 from tests.migration.trees import connect, connected
-from tests.migration.zookeepers import DEBIAN, LATEST, ZooKeeperEnsemble, check, equal, eventually, main, run
 
 
 def an_ensemble_of_3_8_moves_with_its_sessions(site):
@@ -172,12 +174,10 @@ def the_rehearsal_names_what_would_stop_an_application(site):
 
 def voter_directory(site, name, epoch, *creations):
     """The files of a young 3.4 voter: a log that creates children of the root, each given as (zxid, path, time)."""
-    def text(value):
-        return struct.pack(">i", len(value)) + value
     directory, log = Path(site.path, name), b"ZKLG" + struct.pack(">iq", 2, 0)
     for count, (zxid, path, time_ms) in enumerate(creations, 1):
-        txn = struct.pack(">qiqqi", 1, 0, zxid, time_ms, 1) + text(path) + text(b"") + struct.pack(">i?i", -1, False, count)
-        log += struct.pack(">q", zlib.adler32(txn)) + text(txn) + b"B"
+        txn = struct.pack(">qiqqi", 1, 0, zxid, time_ms, 1) + buffer(path) + buffer(b"") + struct.pack(">i?i", -1, False, count)
+        log += struct.pack(">q", zlib.adler32(txn)) + buffer(txn) + b"B"
     directory.mkdir()
     (directory / "log.100000001").write_bytes(log)
     (directory / "currentEpoch").write_text(str(epoch), encoding="utf-8")

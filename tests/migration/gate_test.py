@@ -11,8 +11,8 @@ from pathlib import Path
 from tests.harness import wire
 from tests.harness.coordinator_clients import Caller, ZooKeeper, ask, await_audit, encoded
 from tests.harness.grpc_client import Grpc
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from tests.migration import trees
-from tests.migration.zookeepers import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 
 SOURCE = "zk1:2888,zk2:2888"
 ZXID = 0x7_0000_0100

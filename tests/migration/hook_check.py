@@ -12,9 +12,10 @@ import sys
 from pathlib import Path
 
 from tests import BIN, ROOT
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from tests.harness.servers import Process, write_config, write_myid
+from tests.harness.zookeepers import server_command
 from tests.migration.trees import connected
-from tests.migration.zookeepers import DEADLINE_SECONDS, DEBIAN, JAVA, TOKEN, check, class_path, equal, eventually, main
 
 PAGE = (ROOT / "docs/migration.md").read_text(encoding="utf-8")
 SESSION_SECONDS = 20
@@ -62,7 +63,7 @@ class Machine:
         write_config(self.config, {"dataDir": self.path / "old", "clientPort": 2181, "tickTime": 2000, "initLimit": 30, "syncLimit": 30,
                                    "preAllocSize": 1024, "admin.enableServer": "false"},
                      [f"server.{each}=10.0.0.{each}:2888:3888;2181" for each in (1, 2, 3)])
-        java = self.start("zookeeper", *JAVA, "-cp", class_path(DEBIAN), "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.config)
+        java = self.start("zookeeper", *server_command(self.config))
         (self.path / "zookeeper.pid").write_text(str(java.pid))
 
         self.token.touch(0o600)

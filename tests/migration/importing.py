@@ -1,12 +1,12 @@
 """What the tests of `synod-coordinator --import-zookeeper` share."""
 import contextlib
 import hashlib
-import socket
-import struct
 from pathlib import Path
 
+from tests.harness.coordinator_clients import ZooKeeper
+from tests.harness.hosts import check, equal, eventually, run
+from tests.harness.zookeepers import SUPER_SETTINGS
 from tests.migration.trees import Load, assert_same, connect, connected, fill, picture
-from tests.migration.zookeepers import DEADLINE_SECONDS, SUPER_SETTINGS, check, equal, eventually, run
 
 SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
 # Snapshots are frequent, so that they are written while the tree changes.
@@ -39,10 +39,8 @@ def says(output, *phrases):
 @contextlib.contextmanager
 def handshake(port, session=(0, bytes(16)), last_zxid=0, timeout_ms=60000):
     """Yields the granted (id, password), or None if the session has expired. It is not closed, as after a lost connection."""
-    with socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS) as connection, connection.makefile("rb") as replies:
-        connection.sendall(struct.pack(">iiqiqi16s?", 45, 0, last_zxid, timeout_ms, session[0], 16, session[1], False))
-        _, _, granted_ms, number, _, password = struct.unpack(">iiiqi16s", replies.read(40))
-        yield (number, password) if granted_ms > 0 else None
+    with ZooKeeper(port, session=session[0], password=session[1], zxid=last_zxid, timeout=timeout_ms) as client:
+        yield (client.session, client.password) if client.timeout > 0 else None
 
 
 class Source:

@@ -12,11 +12,13 @@ import sys
 import time
 
 from tests import BIN
+from tests.harness.apache_kafka import KafkaBroker, class_path_3_9
+from tests.harness.hosts import TOKEN, check, equal, main
 from tests.harness.proxy import Proxy
-from tests.migration.apache_kafka import Clients, KafkaBroker, check_load, class_path, wait_for
+from tests.harness.zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration.cutover import Hook
+from tests.migration.kafka_clients import Clients, check_load, wait_for
 from tests.migration.trees import connected
-from tests.migration.zookeepers import SUPER_SETTINGS, TOKEN, ZooKeeperEnsemble, check, equal, main
 
 CHROOT = "/kafka"
 BROKERS = [1, 2, 3]
@@ -141,5 +143,5 @@ def test_kafka_keeps_running(site):
 
 
 if __name__ == "__main__":
-    class_path()
+    class_path_3_9()
     sys.exit(0 if sys.argv[1:] == ["--fetch"] else main("kafka_on_zookeeper", [test_kafka_keeps_running]))

@@ -13,13 +13,14 @@ import pytest
 
 from tests import BIN, CLIENTS, ROOT
 from tests.harness import drivers
+from tests.harness.apache_kafka import KAFKA
 from tests.harness.java import JAVA
+from tests.harness.kafka_load import Load, librdkafka
+from tests.harness.kafka_sites import PASSWORD, SCRAM, KafkaSite, SynodSite, synod, wait
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.registries import java_class_path
 from tests.harness.servers import Process
-from tests.migration.link_sites import KAFKA, PASSWORD, SCRAM, KafkaSite, SynodSite, synod, wait
-from tests.migration.load import Load, librdkafka
 
 FULL = os.environ.get("SYNOD_LINK_KAFKA")
 KILLED_NODES = (1, 2) if FULL else (1,)

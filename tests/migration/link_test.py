@@ -10,10 +10,10 @@ import pytest
 
 from tests import BIN
 from tests.harness.drivers import Refused
+from tests.harness.kafka_sites import SynodSite, wait
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.servers import page
-from tests.migration.link_sites import SynodSite, wait
 
 QUICK = {"synod.link.sync.interval.ms": 200}
 POLICY_VIOLATION = 44

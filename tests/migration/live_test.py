@@ -6,19 +6,10 @@ import sys
 from pathlib import Path
 
 from tests.harness import pki
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.zookeepers import DEBIAN, LATEST, SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration import trees
 from tests.migration.mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, open_and_compare, says
-from tests.migration.zookeepers import (
-    DEADLINE_SECONDS,
-    DEBIAN,
-    LATEST,
-    SUPER_SETTINGS,
-    ZooKeeperEnsemble,
-    check,
-    equal,
-    eventually,
-    main,
-)
 
 SYNOD = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}
 

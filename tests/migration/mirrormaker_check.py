@@ -10,8 +10,10 @@ import sys
 import time
 
 from tests import ROOT
-from tests.migration.apache_kafka import Clients, KafkaBroker, MirrorMaker, check_load, class_path, wait_for
-from tests.migration.zookeepers import ZooKeeperEnsemble, check, equal, main
+from tests.harness.apache_kafka import KafkaBroker, MirrorMaker, class_path_3_9
+from tests.harness.hosts import check, equal, main
+from tests.harness.zookeepers import ZooKeeperEnsemble
+from tests.migration.kafka_clients import Clients, check_load, wait_for
 
 AUTHORIZER = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS"}
 DAY_MS = 86_400_000
@@ -186,5 +188,5 @@ def test_mirrormaker_moves_topics_and_groups(site):
 
 
 if __name__ == "__main__":
-    class_path()
+    class_path_3_9()
     sys.exit(0 if sys.argv[1:] == ["--fetch"] else main("mirrormaker", [test_mirrormaker_moves_topics_and_groups]))

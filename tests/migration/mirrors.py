@@ -8,8 +8,8 @@ import tempfile
 from tests import BIN
 from tests.harness.coordinator_clients import Caller
 from tests.harness.grpc_client import Grpc
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually
 from tests.migration import trees
-from tests.migration.zookeepers import DEADLINE_SECONDS, TOKEN, check, equal, eventually
 
 # A leader then sends a snapshot to whoever is more than 500 commits behind.
 NO_DIFF_FROM_LOGS = {"snapshotSizeFactor": -1}

@@ -8,10 +8,11 @@ import time
 
 from kazoo.security import make_acl
 
+from tests.harness.hosts import check, equal, main
+from tests.harness.zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration import trees
 from tests.migration.mirrors import NO_DIFF_FROM_LOGS, Mirror, attachments, create_many, migrate, mirror_status, open_and_compare, says
 from tests.migration.scripted_leader import DIGEST, ScriptedLeader
-from tests.migration.zookeepers import SUPER_SETTINGS, ZooKeeperEnsemble, check, equal, main
 
 
 def checks_first(site, zookeeper, client):

@@ -3,7 +3,7 @@ import socket
 import struct
 import zlib
 
-from tests.migration.zookeepers import DEADLINE_SECONDS
+from tests.harness.hosts import DEADLINE_SECONDS
 
 INFORM, NEW_LEADER, UP_TO_DATE, DIFF, SNAP, LEADER_INFO = 8, 10, 12, 13, 15, 17
 EPOCH = 1 << 32

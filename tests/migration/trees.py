@@ -11,7 +11,8 @@ from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.protocol.serialization import Create2
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
 
-from tests.migration.zookeepers import DEADLINE_SECONDS, SUPER, check, eventually
+from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
+from tests.harness.zookeepers import SUPER
 
 logging.getLogger("kazoo").setLevel(logging.CRITICAL)
 

@@ -1,8 +1,9 @@
 """Imports the files of the ZooKeeper releases that CI does not run, fetched from Maven Central. The argument selects some of them."""
 import sys
 
+from tests.harness.hosts import main
+from tests.harness.zookeepers import ZooKeeperEnsemble
 from tests.migration.importing import FUZZY, SETTINGS, Source, import_files
-from tests.migration.zookeepers import ZooKeeperEnsemble, main
 
 VERSIONS = ["3.4.14", "3.5.10", "3.6.4", "3.7.2"]
 

@@ -9,21 +9,12 @@ from kazoo.client import KazooState
 from kazoo.exceptions import NoAuthError
 from kazoo.security import make_digest_acl
 
+from tests.harness.hosts import check, equal, eventually, main, run
+from tests.harness.java import JAVA
 from tests.harness.proxy import Proxy
+from tests.harness.servers import four_letters
+from tests.harness.zookeepers import DEBIAN, LATEST, SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration.trees import Load, assert_same, connect, connected, create_container, create_ttl, fill, picture
-from tests.migration.zookeepers import (
-    DEBIAN,
-    JAVA,
-    LATEST,
-    SUPER_SETTINGS,
-    ZooKeeperEnsemble,
-    check,
-    equal,
-    eventually,
-    four_letters,
-    main,
-    run,
-)
 
 QUICK_CONTAINERS = (*JAVA, "-Xmx256m", "-Dznode.container.checkIntervalMs=100")
 SETTINGS = {**SUPER_SETTINGS, "maxSessionTimeout": 60000}

@@ -5,7 +5,6 @@ import json
 import os
 import resource
 import signal
-import socket
 import sys
 import termios
 import threading
@@ -14,45 +13,28 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.harness.hosts import check, equal, eventually, main, run
+from tests.harness.proxy import Proxy
 from tests.operations.backup_support import DEADLINE, Background, metric, session, verify, write
 
 
-class StallingProxy:
+class StallingProxy(Proxy):
     """Forwards connections to a server, but holds back each one's replies after the first megabyte until `resume` is set."""
 
     def __init__(self, server):
-        self.target, self.listener = ("127.0.0.1", server.port), socket.create_server(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        super().__init__(0, server.port)
         self.stalled, self.resume = threading.Semaphore(0), threading.Event()
         self.refused = threading.Event()  # the server has answered that it has no free slot
-        threading.Thread(target=self._accept, daemon=True).start()
 
     def wait_stalled(self):
         check(self.stalled.acquire(timeout=DEADLINE), "a backup reaches its second megabyte")
 
-    def _accept(self):
-        while True:
-            client = self.listener.accept()[0]
-            try:
-                server = socket.create_connection(self.target)
-            except OSError:
-                client.close()
-                continue
-            for arguments in ((client, server, float("inf")), (server, client, 1 << 20)):
-                threading.Thread(target=self._copy, args=arguments, daemon=True).start()
-
-    def _copy(self, source, sink, allowed):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                if b"already running" in data:
-                    self.refused.set()
-                allowed -= len(data)
-                if allowed < 0 and not self.resume.is_set():
-                    self.stalled.release()
-                    self.resume.wait()
-                sink.sendall(data)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
+    def hold(self, direction, data, offset):
+        if b"already running" in data:
+            self.refused.set()
+        if direction is self.down and offset + len(data) > 1 << 20 and not self.resume.is_set():
+            self.stalled.release()
+            self.resume.wait()
+        return 0
 
 
 def take(site, path, *words, **options):

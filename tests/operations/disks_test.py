@@ -9,10 +9,10 @@ import sys
 from pathlib import Path
 
 from tests.harness import drivers
+from tests.harness.disk_cluster import TOPICS, DiskCluster, wait
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.operations.disk_cluster import TOPICS, DiskCluster, wait
-from tests.operations.loop_disk import LoopDisk
-from tests.operations.machines import enter_namespace
+from tests.harness.loop_disk import LoopDisk
+from tests.harness.machines import enter_namespace
 
 # The lag limit is beyond every deadline here, so only a broker's report of its disk can take it out of sync.
 SETTINGS = {"synod.log.dir.slow.ms": 1500, "synod.log.dir.stall.ms": 1500, "replica.lag.time.max.ms": 600000}

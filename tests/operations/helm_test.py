@@ -6,7 +6,7 @@ import sys
 import time
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.operations.machines import helm, set_up_system
+from tests.harness.machines import helm, set_up_system
 from tests.operations.pods import NAMES, Release, render
 
 EVERYTHING = {"backup.enabled": True, "backup.existingClaim": "backups", "monitoring.serviceMonitor": True,

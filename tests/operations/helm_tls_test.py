@@ -6,8 +6,8 @@ import sys
 from pathlib import Path
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.machines import helm, set_up_system
 from tests.harness.pki import Authority
-from tests.operations.machines import helm, set_up_system
 from tests.operations.pods import DOMAIN, NAMES, Release, render
 
 # The names that docs/kubernetes.md asks for.

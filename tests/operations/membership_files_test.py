@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
-from tests.operations.membership import add, address, change, expect_states, lines_of, mode, session, start_new, voters
+from tests.harness.membership import add, address, change, expect_states, lines_of, mode, session, start_new, voters
 
 
 def restart(servers, how=signal.SIGKILL):

@@ -12,7 +12,7 @@ import time
 from kazoo.exceptions import ConnectionLoss
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.operations.membership import add, change, expect_states, leader, session, start_new, voters
+from tests.harness.membership import add, change, expect_states, leader, session, start_new, voters
 
 WRITES_PER_STEP = 100
 # Between two writes of one client, so that the clients leave the processor to the servers.

@@ -6,8 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 from kazoo.exceptions import NewConfigNoQuorumError, ReconfigInProcessError
 
 from tests.harness.hosts import DEADLINE_SECONDS, Site, check, equal, eventually, main
+from tests.harness.membership import add, change, expect_states, session, start_new, states, voters
 from tests.harness.report import raises
-from tests.operations.membership import add, change, expect_states, session, start_new, states, voters
 
 
 def mistyped_address_from_one_to_two(site):

@@ -3,7 +3,7 @@ import signal
 import sys
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.operations.membership import change, session
+from tests.harness.membership import change, session
 
 
 def a_demoted_and_removed_server_expires_no_session(site):

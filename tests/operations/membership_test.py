@@ -11,20 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
+from tests.harness.membership import add, address, change, expect_states, leader, lines_of, mode, session, start_new, states, voters
 from tests.harness.servers import four_letters
-from tests.operations.membership import (
-    add,
-    address,
-    change,
-    expect_states,
-    leader,
-    lines_of,
-    mode,
-    session,
-    start_new,
-    states,
-    voters,
-)
 
 
 def says(done, *texts):

@@ -10,8 +10,8 @@ import yaml
 
 from tests import ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.machines import PACKAGING
 from tests.harness.servers import page
-from tests.operations.machines import PACKAGING
 
 MONITORING = PACKAGING / "monitoring"
 RULES = [rule for group in yaml.safe_load((MONITORING / "alerts.yml").read_text())["groups"] for rule in group["rules"]]

@@ -12,8 +12,8 @@ from pathlib import Path
 import yaml
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
+from tests.harness.machines import PATH, command_on, helm
 from tests.harness.servers import page
-from tests.operations.machines import PATH, command_on, helm
 
 DOMAIN = "prod.svc.cluster.local"
 ADDRESSES = {f"synod-{role}-{ordinal}": f"127.0.{net}.{ordinal + 1}" for net, role in ((1, "coordinator"), (2, "broker"))

@@ -9,14 +9,13 @@ import sys
 import time
 
 from tests import BUILD
-from tests.harness import drivers
+from tests.harness import drivers, runbook
 from tests.harness.garage import SECRET, Garage
 from tests.harness.hosts import check, equal, main
+from tests.harness.kafka_load import Load, librdkafka
+from tests.harness.kafka_sites import Cluster, wait
+from tests.harness.runbook import Fleet
 from tests.harness.servers import Process
-from tests.migration.link_sites import Cluster, wait
-from tests.migration.load import Load, librdkafka
-from tests.operations import runbook
-from tests.operations.runbook import Fleet
 
 STORE = "s3://backups/prod --store-config /etc/synod/store.properties"
 TOPICS = {"orders": 3, "table": 1, "payments": 2}

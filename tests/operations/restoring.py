@@ -3,11 +3,10 @@ import contextlib
 import hashlib
 import json
 import os
-import socket
-import struct
 
 from kazoo.client import KazooClient
 
+from tests.harness.coordinator_clients import ZooKeeper
 from tests.harness.hosts import DEADLINE_SECONDS, equal, run
 
 
@@ -70,7 +69,7 @@ def history_floor(site, server):
 
 def resumed_timeout(server, client_id, last_zxid):
     """The timeout that a reconnecting ZooKeeper client is granted: 0 if its session has expired, None if it gets no answer."""
-    with socket.create_connection(("127.0.0.1", server.port), DEADLINE_SECONDS) as connection:
-        connection.sendall(struct.pack(">iiqiqi16s?", 45, 0, last_zxid, 10000, client_id[0], 16, client_id[1], False))
-        answer = connection.makefile("rb").read(12)
-    return struct.unpack(">iii", answer)[2] if len(answer) == 12 else None
+    request = {"session": client_id[0], "password": client_id[1], "zxid": last_zxid, "timeout": 10000}
+    with contextlib.suppress(ConnectionResetError), ZooKeeper(server.port, **request) as client:
+        return client.timeout
+    return None

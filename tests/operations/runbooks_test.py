@@ -9,11 +9,11 @@ import sys
 from kazoo.client import KazooClient
 
 from tests import ROOT
+from tests.harness import runbook
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
+from tests.harness.machines import UID
+from tests.harness.runbook import Fleet
 from tests.harness.transactional import Producer
-from tests.operations import runbook
-from tests.operations.machines import UID
-from tests.operations.runbook import Fleet
 
 # What a read says while a partition is offline, by how much the brokers know of it.
 OFFLINE = re.compile(r"^synod: .*(has no leader to read from|Not leader for partition|Leader not available)", re.M)

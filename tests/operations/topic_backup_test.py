@@ -8,10 +8,10 @@ import pytest
 
 from tests import BIN
 from tests.harness import drivers
+from tests.harness.kafka_load import librdkafka
+from tests.harness.kafka_sites import SynodSite, synod, wait
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
-from tests.migration.link_sites import SynodSite, synod, wait
-from tests.migration.load import librdkafka
 from tests.operations.restoring import flip_byte
 
 CLUSTER_AUTHORIZATION_FAILED = 31

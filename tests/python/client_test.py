@@ -11,11 +11,10 @@ import threading
 import pytest
 
 from tests import BIN
-from tests.harness.hosts import DEADLINE_SECONDS, eventually
+from tests.harness.hosts import DEADLINE_SECONDS, eventually, start_tls_ensemble
 from tests.harness.pki import Authority
-from tests.harness.pytest_suite import run_pytest
-from tests.python.support import root, running_site, site  # noqa: F401
-from tests.security.cli_support import start_tls_ensemble
+from tests.harness.pytest_suite import run_pytest, running_site
+from tests.python.support import root  # noqa: F401
 
 from grpc.aio._call import StreamStreamCall  # isort: skip
 import synod  # isort: skip
@@ -24,7 +23,7 @@ from synod import Check, Compare, Create, Delete, DeleteTree, EventType, SetData
 
 @pytest.fixture(scope="module")
 def ensemble(request, tmp_path_factory):
-    for running in running_site(request, tmp_path_factory, 23000):
+    for running in running_site(request, 23000):
         running.start_ensemble(settings={"extendedTypesEnabled": "true", "watchWindowMb": 1})
         yield running
 

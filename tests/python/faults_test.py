@@ -16,7 +16,7 @@ from tests import BIN, BUILD
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.proxy import Proxy
 from tests.harness.pytest_suite import run_pytest
-from tests.python.support import SOURCES, site  # noqa: F401
+from tests.python.support import SOURCES
 
 import synod  # isort: skip
 

@@ -14,7 +14,7 @@ import pytest
 from tests import ROOT
 from tests.harness import registries
 from tests.harness.pytest_suite import run_pytest
-from tests.python.support import site  # noqa: F401
+from tests.python import support  # noqa: F401 (it puts the client on the path)
 
 import synod  # isort: skip
 

@@ -11,9 +11,9 @@ import pytest
 
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.pki import Authority
+from tests.harness.proxy import Proxy
 from tests.harness.pytest_suite import run_pytest
-from tests.python.relay import Relay
-from tests.python.support import root, server, site  # noqa: F401
+from tests.python.support import root, server  # noqa: F401
 
 import grpc  # isort: skip
 import synod  # isort: skip
@@ -23,7 +23,7 @@ from synod.v1 import coordination_pb2 as pb  # isort: skip
 
 @pytest.fixture
 def relay(server):
-    with Relay(server.port) as running:
+    with Proxy(0, server.port) as running:
         yield running
 
 
@@ -39,7 +39,7 @@ def test_a_large_reply_and_a_large_event_arrive_over_a_slow_link(server, relay, 
     with synod.Client(server.address) as direct, synod.Client(relay.address, timeout=3, request_timeout=10) as slow:
         watch = slow.watch(root, with_data=True)
         direct.create(root, data)
-        relay.down = 280_000
+        relay.down.rate = 280_000
         with ThreadPoolExecutor() as pool:
             event = pool.submit(watch.get, 10)
             assert slow.get(root)[0] == data and event.result().data == data
@@ -63,7 +63,7 @@ def test_a_session_opens_although_every_reply_takes_longer_than_the_first_attemp
 def test_a_large_write_passes_a_proxy_that_takes_it_at_once(relay, root):
     with synod.Client(relay.address, timeout=3, request_timeout=10) as slow:
         slow.create(root)
-        relay.up = 50_000
+        relay.up.rate = 50_000
         assert slow.set(root, bytes(60_000)).version == 1
 
 
@@ -73,10 +73,10 @@ def test_a_read_that_has_timed_out_does_not_hold_up_the_next_connection(relay, r
 
     async def main():
         async with synod.AsyncClient(relay.address, request_timeout=5) as client:
-            relay.down = 50_000
+            relay.down.rate = 50_000
             with pytest.raises(TimeoutError):
                 await asyncio.wait_for(client.get(root), 0.2)
-            relay.cut()
+            relay.disconnect()
             assert await client.exists(root)
 
     asyncio.run(main())
@@ -96,9 +96,9 @@ def test_a_lock_is_free_when_its_block_has_ended(server, relay, root, cut):
     async def main():
         async with synod.AsyncClient(relay.address) as far, synod.AsyncClient(server.address) as near:
             async with far.lock(root):
-                relay.delay = 0.03
+                relay.up.delay = 0.03
                 if cut:
-                    relay.cut()
+                    relay.disconnect()
             assert await near.get_children(root, consistency=synod.Consistency.LINEARIZABLE) == []
 
     asyncio.run(main())
@@ -107,17 +107,17 @@ def test_a_lock_is_free_when_its_block_has_ended(server, relay, root, cut):
 def test_a_view_catches_up_with_what_it_could_not_see(server, relay, root):
     with synod.Client(server.address) as direct, synod.Client(relay.address) as client, client.children_view(root) as view:
         assert view.current
-        relay.delay = 0.2
-        relay.cut()
+        relay.up.delay = 0.2
+        relay.disconnect()
         eventually(lambda: not view.current, "the view knows that it is cut off", DEADLINE_SECONDS)
         direct.create(f"{root}/a", makepath=True)
-        relay.delay = 0
+        relay.up.delay = 0
         eventually(lambda: view.current and view.value == ["a"], "the view has caught up", DEADLINE_SECONDS)
 
 
 def test_without_a_server_timeouts_hold_and_a_watch_says_why(server, root, quick_watches, caplog, monkeypatch):
     monkeypatch.setattr(synod.client, "_CLOSE_SECONDS", 0.1)
-    with Relay(server.port) as relay:
+    with Proxy(0, server.port) as relay:
         client = synod.Client(relay.address, timeout=60, request_timeout=0.1)
         client.start()
         watch, held = client.watch(root, after=synod.Cursor(1)), client.lock(f"{root}-lock")

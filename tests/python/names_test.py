@@ -13,7 +13,7 @@ from tests import ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, run
 from tests.harness.pki import Authority
 from tests.harness.pytest_suite import run_pytest
-from tests.python.support import site  # noqa: F401
+from tests.python import support  # noqa: F401 (it puts the client on the path)
 
 import synod  # isort: skip
 

@@ -7,29 +7,13 @@ import zipfile
 import pytest
 
 from tests import CLIENTS, ROOT
-from tests.harness.hosts import Site
+from tests.harness.pytest_suite import running_site
 
 SOURCES = ROOT / "coordinator/client/python"
 sys.path.insert(0, str(SOURCES))
 if "SYNOD_GRPCIO_DIR" in os.environ:
     sys.path.insert(0, os.environ["SYNOD_GRPCIO_DIR"])
     print("grpcio from", importlib.import_module("grpc").__file__)
-
-
-def running_site(request, tmp_path_factory, base_port):
-    """The body of a fixture."""
-    site = Site(os.path.join(tmp_path_factory.mktemp("site"), "site"), base_port)
-    failed = request.session.testsfailed
-    yield site
-    for host in site.hosts():
-        if request.session.testsfailed > failed:
-            print("\n".join(f"    {host.name}: {line}" for line in host.log().splitlines()[-12:]))
-        host.stop()
-
-
-@pytest.fixture
-def site(request, tmp_path_factory):
-    yield from running_site(request, tmp_path_factory, 21000)
 
 
 @pytest.fixture(scope="module")
@@ -45,9 +29,9 @@ def newest_grpcio(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def server(request, tmp_path_factory):
+def server(request):
     """One for all tests of a module."""
-    for running in running_site(request, tmp_path_factory, 24000):
+    for running in running_site(request, 24000):
         yield running.start_ensemble(1, {"maxSessionTimeout": 120_000})[0]
 
 

@@ -6,9 +6,9 @@ import signal
 import sys
 from unittest import mock
 
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run, start_tls_ensemble
 from tests.harness.pki import STORE_PASSWORD, Authority
-from tests.security.cli_support import TIMEOUT, fails, identity, logs, start_tls_ensemble, write
+from tests.security.cli_support import TIMEOUT, fails, identity, logs, write
 from tests.security.zookeeper_sasl import DIGEST_MODULE, digest_server, write_jaas
 
 

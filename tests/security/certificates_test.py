@@ -8,13 +8,14 @@ import sys
 
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run, start_tls_ensemble
 from tests.harness.pki import STORE_PASSWORD, Authority, Certificate
+from tests.harness.servers import connect
 from tests.security import kafka_site as brokers
 from tests.security import peer_support as peers
-from tests.security.cli_support import start_tls_ensemble, write
+from tests.security.cli_support import write
 from tests.security.peer_support import put
-from tests.security.tls_clients import Session, connect, logs, replace, stores
+from tests.security.tls_clients import logs, replace, session_of, stores
 
 SECURE = 22281
 AS_SERVER, AS_CLIENT = [ExtendedKeyUsageOID.SERVER_AUTH], [ExtendedKeyUsageOID.CLIENT_AUTH]
@@ -37,7 +38,7 @@ def start(site, own, settings):
 
 def served(ca, certificate):
     try:
-        return Session(SECURE, ca.client_context(certificate)).id is not None
+        return bool(session_of(SECURE, ca.client_context(certificate)).session)
     except (ssl.SSLError, ConnectionError):
         return False
 
@@ -163,11 +164,11 @@ def a6_revocation_closes_open_connections(site):
     lists = put(f"{site.path}/lists", ca.revocation_list() + namesake.revocation_list(bob))
     trust = replace(f"{site.path}/trust", ca.cert, namesake.cert)
     server = start(site, own, {"ssl.crl": "true", "ssl.crl.location": lists, "ssl.trustStore.location": trust})
-    sessions = [Session(SECURE, ca.client_context(one), timeout=200000) for one in (alice, carol, bob)]
-    equal([one.get("/") for one in sessions], [0, 0, 0])
+    sessions = [session_of(SECURE, ca.client_context(one), timeout=200000) for one in (alice, carol, bob)]
+    equal([one.get("/") for one in sessions], ["Ok"] * 3)
     put(lists, ca.revocation_list(alice, middle, days=-1))
-    equal([one.receive() for one in sessions[:2]], [None, None], "the revoked connections")
-    equal((sessions[2].get("/"), [served(ca, one) for one in (alice, carol, bob)]), (0, [False, False, True]))
+    equal([one.is_closed() for one in sessions[:2]], [True, True], "the revoked connections")
+    equal((sessions[2].get("/"), [served(ca, one) for one in (alice, carol, bob)]), ("Ok", [False, False, True]))
     logs(server, "has been revoked")
     logs(server, "a revocation list is out of date")
     said = run("synod-coordinator", configure(site, own, {"ssl.crl.location": ca.cert}).config, code=1).stderr
@@ -192,11 +193,11 @@ def a6_expiry_closes_connections_only_on_request(site):
             "ssl.client.auth": "required", "listener.name.sasl_ssl.ssl.client.auth": "required",
             "synod.authentication.timeout.ms": 600000, prefix + "close.expired.connections": "true"}
     brokers.start(site, lambda _: both)
-    lasting = Session(SECURE, ca.client_context(ca.issue("lasting")), timeout=200000)
+    lasting = session_of(SECURE, ca.client_context(ca.issue("lasting")), timeout=200000)
     brief = ca.client_context(ca.issue("brief", days=(-1, 6 / 86400)))
     closing, staying = (connect(brokers.port(broker, name), brief) for name in ("SSL", "SASL_SSL"))
-    session = Session(SECURE, brief, timeout=200000)
-    equal((session.get("/"), session.receive(), closing.recv(1), lasting.get("/")), (0, None, b"", 0))
+    session = session_of(SECURE, brief, timeout=200000)
+    equal((session.get("/"), session.is_closed(), closing.recv(1), lasting.get("/")), ("Ok", True, b"", "Ok"))
     for host in (server, broker):
         logs(host, "closing the connection", "'CN=brief' has expired")
     staying.sendall(API_VERSIONS)

@@ -1,4 +1,4 @@
-"""Ensembles that speak only TLS, and the command line's options for them."""
+"""The command line's options and files for ensembles that speak only TLS."""
 import os
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, eventually, run
@@ -18,15 +18,6 @@ def write(directory, name, settings):
 def read(path):
     with open(path, encoding="utf-8", errors="replace") as file:
         return file.read()
-
-
-def start_tls_ensemble(site, key_store, trust_store, size=1, settings=None):
-    """Each server's client port is its secureClientPort."""
-    servers = [site.coordinator(number) for number in range(1, size + 1)]
-    for server in servers:
-        server.configure(servers, {"secureClientPort": server.port, "ssl.keyStore.location": key_store,
-                                   "ssl.trustStore.location": trust_store, **(settings or {})}).start()
-    return [server.wait_ready() for server in servers]
 
 
 def identity(certificate, authority=None):

@@ -13,10 +13,10 @@ import sys
 import threading
 
 from tests import BIN
-from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main, run, start_tls_ensemble
 from tests.harness.java import KEYTOOL
 from tests.harness.pki import STORE_PASSWORD, Authority
-from tests.security.cli_support import TIMEOUT, fails, identity, logs, read, start_tls_ensemble, write
+from tests.security.cli_support import TIMEOUT, fails, identity, logs, read, write
 
 SYNOD = os.path.join(BIN, "synod")
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.harness.pki import Authority
-from tests.security.tls_clients import SteppedClient, connect, curl, logs, replace, stores, until_closed
+from tests.harness.servers import connect
+from tests.security.tls_clients import SteppedClient, curl, logs, replace, stores, until_closed
 
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 SET_LEVEL = ("-X", "PUT", "-d", '{"level": "info"}')

@@ -1,32 +1,22 @@
 """A2, A11, A12: the SASL framing byte by byte, the limits before authentication, and the settings that stop the start."""
-import contextlib
 import json
 import os
-import socket
 import struct
 import sys
 import time
 from unittest import mock
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.kafka_wire import Connection, decode, encode, sized
 from tests.harness.pki import Authority
 from tests.security import kafka_site as brokers
 
-METADATA, HANDSHAKE, API_VERSIONS, AUTHENTICATE = 3, 17, 18, 36
 UNSUPPORTED_SASL_MECHANISM, ILLEGAL_SASL_STATE, SASL_AUTHENTICATION_FAILED = 33, 34, 58
 LISTENER = "SASL_PLAINTEXT"
 
 
-def sized(data):
-    return struct.pack(">i", len(data)) + data
-
-
-def request(key, version, body=b""):
-    return sized(struct.pack(">hhih", key, version, 7, -1) + body)
-
-
 def handshake(mechanism="PLAIN", version=1):
-    return request(HANDSHAKE, version, struct.pack(">h", len(mechanism)) + mechanism.encode())
+    return encode("SaslHandshake", version, mechanism=mechanism)
 
 
 def plain_token(user, password=None):
@@ -34,38 +24,24 @@ def plain_token(user, password=None):
 
 
 def authenticate(token):
-    return request(AUTHENTICATE, 1, sized(token))
+    return encode("SaslAuthenticate", 1, auth_bytes=token)
 
 
-NO_TOPICS = request(METADATA, 1, struct.pack(">i", 0))
+NO_TOPICS, API_VERSIONS = encode("Metadata", 1, topics=[]), encode("ApiVersions", 0)
 
 
-class Wire:
-    def __init__(self, broker, listener=LISTENER, source="127.0.0.1"):
-        self.socket = socket.create_connection(("127.0.0.1", brokers.port(broker, listener)), DEADLINE_SECONDS, (source, 0))
-
-    def ask(self, data=b""):
-        """The next frame, or None if the broker closes the connection."""
-        with contextlib.suppress(ConnectionError):
-            self.socket.sendall(data)
-            if size := self._read(4):
-                return self._read(struct.unpack(">i", size)[0])
-        return None
+class Wire(Connection):
+    def __init__(self, broker, listener=LISTENER, source=None):
+        super().__init__(brokers.port(broker, listener), source=source)
 
     def error_of(self, data=b""):
-        return struct.unpack(">h", self.ask(data)[4:6])[0]
+        return struct.unpack(">h", self.exchange(data)[4:6])[0]
 
     def log_in(self, token, mechanism="PLAIN"):
         """Returns the error code and the session's lifetime in milliseconds."""
         equal(self.error_of(handshake(mechanism)), 0)
-        response = self.ask(authenticate(token))
-        return struct.unpack(">h", response[4:6])[0], struct.unpack(">q", response[-8:])[0]
-
-    def _read(self, count):
-        data = b""
-        while len(data) < count and (more := self.socket.recv(count - len(data))):
-            data += more
-        return data
+        response = decode("SaslAuthenticate", 1, self.exchange(authenticate(token)))
+        return response["error_code"], response["session_lifetime_ms"]
 
 
 def start(site, settings):
@@ -74,32 +50,32 @@ def start(site, settings):
 
 def nothing_is_served_before_authentication(site):
     broker = start(site, {"connection.failed.authentication.delay.ms": 300, "synod.audit.enable": "true"})
-    equal(Wire(broker).ask(NO_TOPICS), None)
+    equal(Wire(broker).exchange(NO_TOPICS), None)
     equal(Wire(broker).error_of(authenticate(plain_token("alice"))), ILLEGAL_SASL_STATE)
     wire = Wire(broker)
-    equal(wire.error_of(request(API_VERSIONS, 0)), 0)
-    equal(wire.ask(handshake("CRAM-MD5"))[4:], struct.pack(">hih", UNSUPPORTED_SASL_MECHANISM, 1, 5) + b"PLAIN")
-    equal(wire.ask(), None)
+    equal(wire.error_of(API_VERSIONS), 0)
+    equal(wire.exchange(handshake("CRAM-MD5"))[4:], struct.pack(">hih", UNSUPPORTED_SASL_MECHANISM, 1, 5) + b"PLAIN")
+    equal(wire.exchange(), None)
     wire = Wire(broker)
     equal(wire.error_of(handshake()), 0)
-    equal(wire.ask(NO_TOPICS), None)
+    equal(wire.exchange(NO_TOPICS), None)
 
     # A request right behind the token waits for the result, and may then be larger than sasl.server.max.receive.size.
-    large = request(METADATA, 4, struct.pack(">i", 3000) + (struct.pack(">h", 200) + b"t" * 200) * 3000 + b"\0")
+    large = encode("Metadata", 4, topics=[{"name": "t" * 200}] * 3000, allow_auto_topic_creation=False)
     wire = Wire(broker)
     equal((wire.error_of(handshake() + authenticate(plain_token("alice")) + large), wire.error_of()), (0, 0))
-    check(wire.ask(), "the request is served")
+    check(wire.exchange(), "the request is served")
     equal(wire.error_of(handshake()), ILLEGAL_SASL_STATE, "a session without a lifetime is not renewed")
-    check(wire.ask(NO_TOPICS), "and goes on")
+    check(wire.exchange(NO_TOPICS), "and goes on")
     wire, began = Wire(broker), time.monotonic()
     equal(wire.error_of(handshake() + authenticate(plain_token("alice", "wrong")) + NO_TOPICS), 0)
-    equal((wire.error_of(), wire.ask()), (SASL_AUTHENTICATION_FAILED, None))
+    equal((wire.error_of(), wire.exchange()), (SASL_AUTHENTICATION_FAILED, None))
     check(time.monotonic() - began >= 0.3, "the failure is delayed")
 
     for password, answer in ((None, b""), ("wrong", None)):
         wire = Wire(broker)
         equal(wire.error_of(handshake(version=0)), 0)
-        equal(wire.ask(sized(plain_token("bob", password))), answer, "a raw token")
+        equal(wire.exchange(sized(plain_token("bob", password))), answer, "a raw token")
     equal((brokers.logins(broker, "success"), brokers.logins(broker, "failure")), (2, 6))
 
     def audited():
@@ -119,13 +95,13 @@ def sessions_end_unless_they_are_renewed(site):
     for wire in (lapsed, renewed, changed):
         equal(wire.log_in(plain_token("alice")), (0, 1000))
     equal(changed.log_in(plain_token("bob"))[0], SASL_AUTHENTICATION_FAILED, "the principal cannot change")
-    equal(changed.ask(), None)
+    equal(changed.exchange(), None)
     error, lifetime = bearer.log_in(f"n,,\1auth=Bearer {issuer.token('alice', seconds=5)}\1\1".encode(), "OAUTHBEARER")
     check(error == 0 and 0 < lifetime <= 5000, f"the session ends with the token: {error}, {lifetime}")
     time.sleep(max(lifetime / 1000, 1) + 0.01)
-    equal((lapsed.ask(NO_TOPICS), bearer.ask(NO_TOPICS)), (None, None))
+    equal((lapsed.exchange(NO_TOPICS), bearer.exchange(NO_TOPICS)), (None, None))
     equal((renewed.error_of(handshake() + authenticate(plain_token("alice")) + NO_TOPICS), renewed.error_of()), (0, 0))
-    check(renewed.ask(), "the renewed session is served")
+    check(renewed.exchange(), "the renewed session is served")
 
 
 def cve_2022_34917_claimed_sizes_allocate_nothing(site):
@@ -133,7 +109,7 @@ def cve_2022_34917_claimed_sizes_allocate_nothing(site):
     with mock.patch.dict(os.environ, MALLOC_CONF="retain:false"):
         broker = start(site, {"synod.authentication.timeout.ms": 600000})
     for size in (524289, 100 << 20, 0x7FFFFFFF, -1):
-        equal(Wire(broker).ask(struct.pack(">i", size)), None, f"a frame of {size} bytes")
+        equal(Wire(broker).exchange(struct.pack(">i", size)), None, f"a frame of {size} bytes")
     brokers.wait_for_log(broker, "sasl.server.max.receive.size=524288")
 
     def data_kib():
@@ -154,7 +130,7 @@ def cve_2022_34917_claimed_sizes_allocate_nothing(site):
         wire.socket.sendall(struct.pack(">i", 500000))
     eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 232, "32 of them stay", DEADLINE_SECONDS)
     wire = Wire(broker)
-    equal([wire.ask(request(API_VERSIONS, 0)) is None for _ in range(5)], [False] * 4 + [True], "responses cannot pile up")
+    equal([wire.exchange(API_VERSIONS) is None for _ in range(5)], [False] * 4 + [True], "responses cannot pile up")
 
 
 def strangers_are_capped_and_brokers_keep_their_room(site):
@@ -164,23 +140,23 @@ def strangers_are_capped_and_brokers_keep_their_room(site):
                 "synod.authentication.timeout.ms": 600000, "inter.broker.listener.name": LISTENER}
     [broker] = brokers.start(site, lambda one: brokers.listeners(one, "SASL_SSL", LISTENER) | settings)
     held = [Wire(broker, "SASL_SSL"), Wire(broker, "SASL_SSL")]
-    equal(Wire(broker, "SASL_SSL").ask(), None, "a third from one address")
+    equal(Wire(broker, "SASL_SSL").exchange(), None, "a third from one address")
     held.append(Wire(broker, "SASL_SSL", "127.0.0.2"))
-    equal(Wire(broker, "SASL_SSL", "127.0.0.3").ask(), None, "a fourth in total")
+    equal(Wire(broker, "SASL_SSL", "127.0.0.3").exchange(), None, "a fourth in total")
     equal(brokers.metric(broker, "synod_broker_connections_refused_total"), 2)
     followers = []
     for _ in range(4):
         followers.append(Wire(broker))
         equal(followers[-1].log_in(plain_token("broker"))[0], 0, "authenticated connections do not count")
     for wire in held:
-        wire.socket.close()
+        wire.close()
     eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 0, "their places are free", DEADLINE_SECONDS)
 
     broker.stop()
     brokers.start(site, lambda one: brokers.listeners(one, "SASL_SSL", LISTENER) | settings | {"synod.authentication.timeout.ms": 500})
     silent, halfway = Wire(broker, "SASL_SSL"), Wire(broker)
     halfway.socket.sendall(handshake()[:-1])
-    equal((silent.ask(), halfway.ask()), (None, None))
+    equal((silent.exchange(), halfway.exchange()), (None, None))
     brokers.wait_for_log(broker, "did not authenticate in time")
 
 

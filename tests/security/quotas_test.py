@@ -1,37 +1,30 @@
 """Byte-rate quotas with real brokers. The arithmetic is tested with a fake clock in tests/unit/broker/users."""
 import re
-import struct
 import subprocess
 import sys
 import time
 
-from kafka.record.default_records import DefaultRecordBatchBuilder
-
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.harness.sasl_wire import PLAIN_MODULE, Connection, sasl_listener, sasl_port, string
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually
+from tests.harness.kafka_requests import produce_request
+from tests.harness.kafka_wire import Connection, batch, decode, encode, errors
+from tests.harness.pytest_suite import run_pytest
+from tests.harness.sasl_wire import PLAIN_MODULE, sasl_listener, sasl_port
 
 TOPIC = "metered"
-ONE_PARTITION = struct.pack(">i", 1) + string(TOPIC) + struct.pack(">ii", 1, 0)
-
-
-def produce_request(size, acks):
-    builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, 1 << 20)
-    builder.append(0, None, None, bytes(size), [])
-    batch = bytes(builder.build())
-    return struct.pack(">hhi", -1, acks, 1000 * DEADLINE_SECONDS) + ONE_PARTITION + struct.pack(">i", len(batch)) + batch
 
 
 def produce(connection, size):
     """Returns the throttle time in ms. Version 3 is older than KIP-219, and this client never pauses."""
-    reply = connection.call(0, 3, produce_request(size, -1))
-    equal(struct.unpack_from(">h", reply, len(ONE_PARTITION))[0], 0, "the error of a Produce")
-    return struct.unpack(">i", reply[-4:])[0]
+    reply = connection.ask("Produce", 3, **produce_request(TOPIC, records=batch(bytes(size))))
+    equal(errors(reply), set(), "the error of a Produce")
+    return reply["throttle_time_ms"]
 
 
 def fetch(connection):
     """Returns the throttle time in ms, and the size of the response."""
-    reply = connection.call(1, 4, struct.pack(">iiiib", -1, 0, 0, 1 << 20, 0) + ONE_PARTITION + struct.pack(">qi", 0, 1 << 20))
-    return struct.unpack_from(">i", reply)[0], len(reply)
+    topics = [{"topic": TOPIC, "partitions": [{"partition_max_bytes": 1 << 20}]}]
+    frame = connection.exchange(encode("Fetch", 4, connection.client_id, max_bytes=1 << 20, topics=topics))
+    return decode("Fetch", 4, frame)["throttle_time_ms"], len(frame)
 
 
 def metric(broker, name, api):
@@ -45,7 +38,7 @@ def set_quota(site, *words):
     site.synod("user", "quota", "--client-id", marker, "--produce", "1G")
     for broker in site.brokers.values():
         with Connection(broker.port) as connection:
-            eventually(lambda: marker.encode() in connection.call(48, 0, bytes(5)), "the quota arrives", DEADLINE_SECONDS)  # noqa: B023
+            eventually(lambda: marker in str(connection.ask("DescribeClientQuotas", 0)), "the quota arrives", DEADLINE_SECONDS)  # noqa: B023
 
 
 def start(site, count, settings):
@@ -63,16 +56,16 @@ def start(site, count, settings):
     return leaders()[0]
 
 
-def a_client_that_does_not_pause_is_muted(site):
+def test_a_client_that_does_not_pause_is_muted(site):
     broker = start(site, 1, {"quota.window.num": 2})
     set_quota(site, "--client-id", "greedy", "--produce", 100_000, "--consume", 100_000)
     # 300 KB take 3 s, of which the window covers 1 s.
     for name, request in (("Produce", lambda c: produce(c, 300_000)), ("Fetch", lambda c: fetch(c)[0]),
-                          ("acks=0", lambda c: c.send(0, 3, produce_request(300_000, 0)))):
+                          ("acks=0", lambda c: c.send("Produce", 3, **produce_request(TOPIC, records=batch(bytes(300_000)), acks=0)))):
         with Connection(broker.port, client_id="greedy") as connection:
             begun = time.monotonic()
             throttle_ms = request(connection)
-            connection.call(18, 0, b"")
+            connection.ask("ApiVersions", 0)
             check(time.monotonic() - begun >= 1, f"the request after a throttled {name} was answered at once")
             check(name == "acks=0" or 1900 < throttle_ms < 2100, f"the throttle time of {name} is {throttle_ms} ms")
     with Connection(broker.port, client_id="modest") as connection:
@@ -86,16 +79,14 @@ def a_client_that_does_not_pause_is_muted(site):
     check(metric(broker, "synod_broker_throttled_responses_total", "Fetch") > 1, "kcat was throttled")
 
 
-def users_have_their_own_quotas_and_replication_has_none(site):
+def test_users_have_their_own_quotas_and_replication_has_none(site):
     # In so long a window nothing is forgotten during the test. It allows 10,000 bytes.
     broker = start(site, 2, {"quota.window.size.seconds": 1000, "min.insync.replicas": 2})
     set_quota(site, "--default-user", "--consume", 1)
     set_quota(site, "alice", "--produce", 1)
 
     def login(user, client_id):
-        connection = Connection(sasl_port(broker), "PLAIN", client_id)
-        equal(connection.authenticate(f"\0{user}\0{user[0]}".encode()), b"", "login")
-        return connection
+        return Connection(sasl_port(broker), user, user[0], client_id=client_id)
 
     with login("bob", "one") as connection:
         equal([produce(connection, 100_000) for _ in range(3)], [0] * 3, "throttle times of replicated records")
@@ -116,4 +107,4 @@ def users_have_their_own_quotas_and_replication_has_none(site):
 
 
 if __name__ == "__main__":
-    sys.exit(main("security-quotas", [a_client_that_does_not_pause_is_muted, users_have_their_own_quotas_and_replication_has_none]))
+    sys.exit(run_pytest(__file__))

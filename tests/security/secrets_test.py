@@ -4,8 +4,6 @@ import base64
 import json
 import re
 import signal
-import socket
-import struct
 import sys
 from pathlib import Path
 
@@ -15,7 +13,8 @@ from kafka.admin import ConfigResource, ConfigResourceType
 from tests.harness import wire
 from tests.harness.coordinator_clients import Caller, ZooKeeper, ask, await_audit, digest_id, encoded, fetch
 from tests.harness.grpc_client import Grpc
-from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, main, run
+from tests.harness.hosts import TOKEN, check, equal, main, run
+from tests.harness.kafka_wire import Connection, encode
 from tests.harness.pki import STORE_PASSWORD, Authority
 from tests.security import kafka_site, zookeeper_sasl
 
@@ -190,11 +189,9 @@ def a_running_coordinator(site):
 
 def sasl_answer(port, mechanism, message):
     """What the broker answers to the first message of a login."""
-    with socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS) as connection, connection.makefile("rb") as replies:
-        for key, version, body in ((17, 1, struct.pack(">h", len(mechanism)) + mechanism.encode()), (36, 0, wire.string(message))):
-            connection.sendall(wire.frame(struct.pack(">hhih", key, version, 1, -1) + body))
-            reply = replies.read(struct.unpack(">i", replies.read(4))[0])
-        return reply.decode("latin-1")
+    with Connection(port) as connection:
+        connection.ask("SaslHandshake", 1, mechanism=mechanism)
+        return connection.exchange(encode("SaslAuthenticate", 0, auth_bytes=message)).decode("latin-1")
 
 
 def a_running_broker(site):

@@ -10,7 +10,7 @@ from kazoo.security import make_acl
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, main
 from tests.harness.java import JAVA, JVM_OPTIONS, probe
 from tests.harness.pki import STORE_PASSWORD, Authority
-from tests.security.tls_clients import Grpc, logs, replace
+from tests.security.tls_clients import call, identities, logs, old_grpc, replace, status_of
 
 LIMITED = ["timeout", str(2 * DEADLINE_SECONDS)]  # so that a read from a client that hangs ends
 SUBJECT = "CN=alice,OU=Payments\\, EU,O=Example"
@@ -63,11 +63,12 @@ def kazoo_with_pem_stores(site):
 
 def grpc_with_pem_stores(site):
     setup = Setup(site, "PEM")
-    equal(Grpc(setup.server.port, setup.ca, setup.alice).who_am_i(), {"ip:127.0.0.1", f"x509:{SUBJECT}"}, "the identities")
+    alice = old_grpc(setup.server.port, setup.ca, setup.alice)
+    equal(identities(call(alice, who_am_i={})), {"ip:127.0.0.1", f"x509:{SUBJECT}"}, "the identities")
     for certificate, reason in setup.refused:
-        equal(Grpc(setup.server.port, setup.ca, certificate).code(), "UNAVAILABLE", f"a call despite {reason}")
+        equal(status_of(old_grpc(setup.server.port, setup.ca, certificate)), "UNAVAILABLE", f"a call despite {reason}")
         setup.wait_for_refusal(reason)
-    equal(Grpc(setup.server.port).code(), "UNAVAILABLE", "a plaintext call")
+    equal(status_of(old_grpc(setup.server.port)), "UNAVAILABLE", "a plaintext call")
 
 
 def curator_with_jks_stores(site):

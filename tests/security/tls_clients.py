@@ -1,20 +1,16 @@
-"""Clients for the secure client port: ZooKeeper's protocol by hand, four-letter words, gRPC, and curl."""
+"""Clients for the secure client port: sessions, four-letter words, gRPC, curl, and a handshake in steps."""
 import contextlib
-import glob
 import os
-import socket
 import ssl
-import struct
 import subprocess
 
 import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from tests import ROOT
-from tests.harness import wire
+from tests.harness.coordinator_clients import Caller, ZooKeeper
+from tests.harness.grpc_client import Grpc
 from tests.harness.hosts import DEADLINE_SECONDS, check, eventually
-
-WHO_AM_I, AUTH = 107, 100
+from tests.harness.servers import connect
 
 
 def read(path):
@@ -38,11 +34,6 @@ def logs(host, *parts):
     """Waits for a line of the log that contains all parts."""
     eventually(lambda: any(all(part in line for part in parts) for line in host.log().splitlines()), f"{host.name} logs {parts}",
                DEADLINE_SECONDS)
-
-
-def connect(port, context=None, source="127.0.0.1"):
-    plain = socket.create_connection(("127.0.0.1", port), DEADLINE_SECONDS, (source, 0))
-    return plain if context is None else context.wrap_socket(plain, server_hostname="localhost")
 
 
 def until_closed(connection):
@@ -103,89 +94,26 @@ class SteppedClient:
                 return self.tls.read(size)
 
 
-class Session:
-    """A ZooKeeper session. `id` is None if the server has closed the connection instead of granting one."""
-
-    def __init__(self, port, context=None, resume=None, source="127.0.0.1", timeout=10000):
-        self.socket, self.id, self.xid = connect(port, context, source), None, 0
-        self.stream = self.socket.makefile("rb")
-        session = {"session": resume.id, "password": resume.password} if resume else {}
-        self.socket.sendall(wire.frame(wire.connect_request(timeout=timeout, **session)))
-        if reply := self.receive():
-            reply.take(8)
-            self.id, self.password = reply.long(), reply.buffer()
-
-    def receive(self):
-        try:
-            length = self.stream.read(4)
-        except ConnectionResetError:
-            return None
-        return wire.Reader(self.stream.read(struct.unpack(">i", length)[0])) if length else None
-
-    def ask(self, opcode, body=b""):
-        """The error number, and a reader of the reply."""
-        self.xid += 1
-        self.socket.sendall(wire.frame(wire.integer(wire.AUTH_XID if opcode == AUTH else self.xid) + wire.integer(opcode) + body))
-        reply = self.receive()
-        check(reply is not None, "the server has closed the connection")
-        reply.take(12)
-        return reply.integer(), reply
-
-    def add_auth(self, scheme, credential):
-        return self.ask(AUTH, wire.integer(0) + wire.string(scheme) + wire.buffer(credential))[0]
-
-    def create(self, path, acl=wire.OPEN, data=b""):
-        return self.ask(wire.CREATE, wire.create_body(path, data, acl))[0]
-
-    def get(self, path):
-        return self.ask(wire.GET_DATA, wire.string(path) + wire.boolean(False))[0]
-
-    def who_am_i(self):
-        reply = self.ask(WHO_AM_I)[1]
-        return set(reply.vector(lambda: f"{reply.string()}:{reply.string()}"))
-
-    def close(self):
-        self.stream.close()
-        self.socket.close()
+def session_of(port, context=None, source=None, timeout=10000, **request):
+    return ZooKeeper(port, Caller(source=source, context=context), timeout=timeout, **request)
 
 
-class Grpc:
-    """A channel of a client that was compiled against the first release. Messages are dictionaries in protobuf's JSON mapping."""
+def old_grpc(port, authority=None, certificate=None):
+    """A client that was compiled against the first release."""
+    descriptor_set, = ROOT.glob("tests/compatibility/releases/*e9708d2*/proto.desc")
+    return Grpc(port, Caller(authority=authority, certificate=certificate), descriptor_set)
 
-    def __init__(self, port, authority=None, certificate=None):
-        self.pool = descriptor_pool.DescriptorPool()
-        descriptors = glob.glob(os.path.join(ROOT, "tests", "compatibility", "releases", "*e9708d2*", "proto.desc"))[0]
-        for file in descriptor_pb2.FileDescriptorSet.FromString(read(descriptors)).file:
-            self.pool.Add(file)
-        self.factory = message_factory.MessageFactory(self.pool)
-        options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
-        if authority is None:
-            self.channel = grpc.insecure_channel(f"127.0.0.1:{port}", options)
-        else:
-            own = (read(certificate.key), read(certificate.cert)) if certificate else ()
-            self.channel = grpc.secure_channel(f"127.0.0.1:{port}", grpc.ssl_channel_credentials(read(authority.cert), *own), options)
 
-    def invoke(self, name, argument, kind="unary_unary"):
-        service, method = name.split(".")
-        method = self.pool.FindServiceByName(f"synod.v1.{service}").methods_by_name[method]
-        request, reply = self.factory.GetPrototype(method.input_type), self.factory.GetPrototype(method.output_type)
-        return getattr(self.channel, kind)(
-            f"/synod.v1.{service}/{method.name}", lambda fields: json_format.ParseDict(fields, request()).SerializeToString(),
-            lambda data: json_format.MessageToDict(reply.FromString(data), preserving_proto_field_name=True),
-        )(argument, timeout=DEADLINE_SECONDS)
+def call(client, **request):
+    return client.invoke("synod.v1.Coordination.Call", {"request": request}, "unary_unary")["reply"]
 
-    def call(self, **request):
-        return self.invoke("Coordination.Call", {"request": request})["reply"]
 
-    def code(self, name="Ensemble.Status", argument=None):
-        try:
-            self.invoke(name, argument or {})
-        except grpc.RpcError as error:
-            return error.code().name
-        return "OK"
-
-    def who_am_i(self):
-        return identities(self.call(who_am_i={}))
+def status_of(client, name="Ensemble.Status", **fields):
+    try:
+        client.invoke(f"synod.v1.{name}", fields, "unary_unary")
+    except grpc.RpcError as error:
+        return error.code().name
+    return "OK"
 
 
 def identities(reply):

@@ -10,11 +10,11 @@ import sys
 import termios
 
 from tests import BIN
-from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run, start_tls_ensemble
 from tests.harness.java import JAVA, KAFKA_VERSIONS, kafka_class_path, probe
 from tests.harness.pki import Authority
 from tests.harness.sasl_wire import PLAIN_MODULE, SCRAM_MODULE, Connection, sasl_listener, sasl_port, scram_login
-from tests.security.cli_support import fails, identity, start_tls_ensemble, write
+from tests.security.cli_support import fails, identity, write
 
 # SASLprep would change it; Kafka does not apply that.
 PASSWORD = "pass\u00adw\u00f6rd \u2168 7c41"

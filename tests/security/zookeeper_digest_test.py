@@ -4,8 +4,6 @@ import ctypes
 import json
 import os
 import re
-import struct
-import subprocess
 import sys
 import threading
 from unittest import mock
@@ -14,32 +12,29 @@ from kazoo.exceptions import NoAuthError
 from kazoo.security import ACL, CREATOR_ALL_ACL, Id, make_digest_acl_credential
 from puresasl.client import SASLClient
 
+from tests.harness.coordinator_clients import ZooKeeper, grants_session
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
 from tests.harness.java import JAVA
 from tests.harness.pki import Authority
+from tests.harness.wire import EXISTS, SASL, WHO_AM_I, buffer, error_name, integer
+from tests.harness.zookeepers import ZooKeeperEnsemble
 from tests.security.tls_clients import logs, stores
 from tests.security.zookeeper_sasl import (
     AUTH_FAILED,
     DIGEST_MODULE,
-    EXISTS,
     PROVIDER,
-    SASL,
     SASL_REQUIRED,
-    WHO_AM_I,
-    Wire,
-    buffer,
     check_kazoo_is_refused,
     curator,
     digest,
     digest_server,
+    identities,
     kazoo,
     raises,
-    serves,
     write_jaas,
     zkcli,
 )
 
-CONNECTION_LOSS = -4
 USERS = {"alice": "alice-secret", "bob": "bob-secret", "admin": "admin-secret", "super": "unused"}
 # Names as a JAAS file spells them, and as they are.
 ESCAPED = {r"CORP\\dave": r"CORP\dave", r"O\"Neil\\": 'O"Neil\\', r"a\"b\",c": 'a"b",c'}
@@ -51,10 +46,10 @@ def client(user, password=None):
 
 def login(port, user, password=None):
     """The last error of the exchange, and what whoAmI says afterwards."""
-    with Wire(port) as wire:
+    with ZooKeeper(port) as wire:
         sasl = client(user, password)
         error, _ = wire.sasl(sasl.process(wire.sasl(b"")[1]))
-        return error, wire.identities()
+        return error, identities(wire)
 
 
 def real_clients(site):
@@ -86,30 +81,24 @@ def real_clients(site):
 
 
 def replies(port):
-    with Wire(port) as anonymous, Wire(port) as garbled:
+    with ZooKeeper(port) as anonymous, ZooKeeper(port) as garbled:
         garbled.sasl(b"")
         return {"right": login(port, "alice"), "wrong": login(port, "alice", "wrong"), "unknown": login(port, "nobody", "wrong"),
-                "super user": login(port, "admin"), "none": anonymous.identities(), "garbage": garbled.sasl(b"username,nonce")}
+                "super user": login(port, "admin"), "none": identities(anonymous), "garbage": garbled.sasl(b"username,nonce")}
 
 
 def replies_of_zookeeper(site, settings):
-    port, directory = site.base_port + 1500, os.path.join(site.path, f"zookeeper-{len(os.listdir(site.path))}")
+    directory = os.path.join(site.path, f"zookeeper-{len(os.listdir(site.path))}")
     properties = [f"-D{'' if key.startswith('java.') else 'zookeeper.'}{key}={value}" for key, value in settings.items()]
-    os.makedirs(directory)
-    with open(os.path.join(directory, "zoo.cfg"), "w", encoding="utf-8") as file:
-        file.write(f"dataDir={directory}\nclientPort={port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\npreAllocSize=64\n")
-    command = [*JAVA, *properties, "-cp", "/usr/share/java/zookeeper.jar", "org.apache.zookeeper.server.ZooKeeperServerMain"]
-    with subprocess.Popen([*command, file.name], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-        try:
-            eventually(lambda: serves(port), "ZooKeeper serves", DEADLINE_SECONDS)
-            return replies(port)
-        finally:
-            process.kill()
+    with ZooKeeperEnsemble(directory, ids=(1,), base_port=site.base_port + 1500, java=(*JAVA, *properties)) as zookeeper:
+        (server,) = zookeeper.start().servers
+        eventually(lambda: grants_session(server.port), "ZooKeeper serves", DEADLINE_SECONDS)
+        return replies(server.port)
 
 
 def same_replies_as_zookeeper(site):
     base = {**digest_server(site, **USERS), "superUser.1": "admin"}
-    for settings, wrong in (({}, (AUTH_FAILED, None)), ({"allowSaslFailedClients": "true"}, (0, [])),
+    for settings, wrong in (({}, (AUTH_FAILED, None)), ({"allowSaslFailedClients": "true"}, ("Ok", [])),
                             ({"sessionRequireClientSASLAuth": "true", "allowSaslFailedClients": "true"}, (SASL_REQUIRED, None))):
         (server,) = site.start_ensemble(1, {**base, **settings})
         ours = replies(server.port)
@@ -120,27 +109,28 @@ def same_replies_as_zookeeper(site):
 
 def identity_belongs_to_the_connection(site):  # A8
     (server,) = site.start_ensemble(1, {**digest_server(site, **USERS), "allowSaslFailedClients": "true"})
-    with Wire(server.port) as first:
+    with ZooKeeper(server.port) as first:
         challenge = first.sasl(b"")[1]
         response = client("alice").process(challenge)
         # Requests around the last step keep their order, and only the later one sees the identity.
-        first.send((WHO_AM_I, b""), (SASL, buffer(response)), (WHO_AM_I, b""), (EXISTS, buffer(b"/") + b"\0"))
-        answers = [first.receive() for _ in range(4)]
-        equal([(xid, error, b"alice" in body) for xid, error, body in answers], [(2, 0, False), (3, 0, False), (4, 0, True), (5, 0, False)])
-        equal(first.sasl(b""), (0, None))  # a connection has one exchange
-        with Wire(server.port, first.session, first.password) as resumed:
-            equal((resumed.session, resumed.identities()), (first.session, []))
+        first.send_together((WHO_AM_I, b""), (SASL, buffer(response)), (WHO_AM_I, b""), (EXISTS, buffer(b"/") + b"\0"))
+        answers = [(*first.receive(), first.xid) for _ in range(4)]
+        equal([(xid, error, b"alice" in reply.data) for error, reply, xid in answers],
+              [(2, "Ok", False), (3, "Ok", False), (4, "Ok", True), (5, "Ok", False)])
+        equal(first.sasl(b""), ("Ok", None))  # a connection has one exchange
+        with ZooKeeper(server.port, session=first.session, password=first.password) as resumed:
+            equal((resumed.session, identities(resumed)), (first.session, []))
             resumed.sasl(b"")
-            equal((resumed.sasl(response), resumed.identities()), ((0, None), []))  # a replay
-    with Wire(server.port) as wire:
-        wire.send((SASL, struct.pack(">i", 100)))
-        equal(wire.receive()[1], -5)
-        wire.send((SASL, buffer(bytes(100_000))))
-        equal(wire.receive(), None)
+            equal((resumed.sasl(response), identities(resumed)), (("Ok", None), []))  # a replay
+    with ZooKeeper(server.port) as wire:
+        wire.send(SASL, integer(100))
+        equal(wire.receive()[0], "MarshallingError")
+        wire.send(SASL, buffer(bytes(100_000)))
+        check(wire.is_closed(), "a large token closes the connection")
     for _ in range(20):  # connections that end while their step runs
-        with Wire(server.port) as wire:
-            wire.send((SASL, buffer(b"")), (SASL, buffer(b"a=b")))
-    equal(login(server.port, "bob"), (0, ["sasl:bob"]))
+        with ZooKeeper(server.port) as wire:
+            wire.send_together((SASL, buffer(b"")), (SASL, buffer(b"a=b")))
+    equal(login(server.port, "bob"), ("Ok", ["sasl:bob"]))
 
 
 def malformed_responses_harm_nobody(site):  # A9: GNU SASL crashes if it finds neither a charset nor a realm, or a name without a value
@@ -150,14 +140,14 @@ def malformed_responses_harm_nobody(site):  # A9: GNU SASL crashes if it finds n
                   b'realm ="r",', b"realm,", b"realm=,", b'realm="",', b'realm="r",charset,', b'realm="r",authzid="",', b"realm=\xff,",
                   b'realm="r",qop=auth-conf,cipher=rc4,', b"a" * 3000 + b"=b,realm=r,", b'realm="r,', b'=,,realm=r,')
     with contextlib.ExitStack() as stack:
-        wires = [stack.enter_context(Wire(server.port)) for _ in beginnings]
+        wires = [stack.enter_context(ZooKeeper(server.port)) for _ in beginnings]
         for wire, beginning in zip(wires, beginnings, strict=True):
             nonce = re.search(b'nonce=("[^"]*")', wire.sasl(b"")[1])[1]
-            wire.send((SASL, buffer(beginning + rest.replace(b"$", nonce))))
-        equal([(wire.receive() or (0, "closed"))[1] for wire in wires], [AUTH_FAILED] * len(wires))
-    with Wire(server.port) as wire:  # RFC 2831 allows white space and unknown directives
+            wire.send(SASL, buffer(beginning + rest.replace(b"$", nonce)))
+        equal([wire.receive()[0] for wire in wires], [AUTH_FAILED] * len(wires))
+    with ZooKeeper(server.port) as wire:  # RFC 2831 allows white space and unknown directives
         response = client("bob").process(wire.sasl(b"")[1])
-        equal((wire.sasl(b" " + response + b', x-y="1,2"')[0], wire.identities()), (0, ["sasl:bob"]))
+        equal((wire.sasl(b" " + response + b', x-y="1,2"')[0], identities(wire)), ("Ok", ["sasl:bob"]))
     check(f"\nsynod_sasl_failures {len(beginnings)}\n" in server.page("/metrics"), "each failure is counted")
 
 
@@ -200,7 +190,7 @@ def c_client_with_digest_credentials(site):  # A8. Debian's build has neither SA
 
     equal(exists(b"app:right"), 0)
     for credential in (b"app:wrong", None):  # the library may notice the end of the connection before it reads the reply
-        check((error := exists(credential)) in (SASL_REQUIRED, CONNECTION_LOSS), f"{credential}: {error}")
+        check((error := error_name(exists(credential))) in (SASL_REQUIRED, "ConnectionLoss"), f"{credential}: {error}")
     logs(server, "the client has no accepted identity")
 
 
@@ -210,7 +200,7 @@ def required_on_an_ensemble(site):
     servers = site.start_ensemble(3, settings)
     check("gRPC has no SASL" in servers[0].log(), "the start says that gRPC callers are refused")
     check("authentication required" in site.synod("ls", "/", code=None).stderr, "gRPC does not bypass SASL")
-    equal(login(servers[0].port, "bob"), (0, SASL_REQUIRED))
+    equal(login(servers[0].port, "bob"), ("Ok", SASL_REQUIRED))
     equal(login(servers[0].port, "super"), (SASL_REQUIRED, None))
     with kazoo(site.connect_string(), digest("alice", USERS["alice"]), randomize_hosts=False) as alice:
         alice.create("/mine", b"1", CREATOR_ALL_ACL, ephemeral=True)
@@ -229,7 +219,7 @@ def jvm_flags(site):
     flags = f"-Xmx1g -Djava.security.auth.login.config={jaas} -Dsecret=alice-secret -Dzookeeper.sessionRequireClientSASLAuth=true"
     with mock.patch.dict(os.environ, SERVER_JVMFLAGS=flags, JVMFLAGS="-Dzookeeper.sasl.serverconfig=Other -Dzookeeper.skipACL=yes"):
         (server,) = site.start_ensemble(1)
-    equal((login(server.port, "alice"), login(server.port, "alice", "wrong")), ((0, ["sasl:alice"]), (SASL_REQUIRED, None)))
+    equal((login(server.port, "alice"), login(server.port, "alice", "wrong")), (("Ok", ["sasl:alice"]), (SASL_REQUIRED, None)))
     check("-Dzookeeper.skipACL in SERVER_JVMFLAGS or JVMFLAGS has no effect" in server.log(), server.log())
 
 

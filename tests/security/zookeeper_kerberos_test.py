@@ -7,14 +7,15 @@ import gssapi
 from kazoo.exceptions import NoAuthError
 from kazoo.security import CREATOR_ALL_ACL
 
+from tests.harness.coordinator_clients import ZooKeeper
 from tests.harness.hosts import check, equal, main, run
 from tests.security.kerberos_realm import Realm
 from tests.security.zookeeper_sasl import (
     AUTH_FAILED,
     DIGEST_MODULE,
-    Wire,
     check_kazoo_is_refused,
     curator,
+    identities,
     kazoo,
     raises,
     write_jaas,
@@ -40,14 +41,15 @@ def acting_as(realm, principal):
 
 def login(server, realm, principal, choice=b"\1\0\0\0", service="zookeeper/localhost@SYNOD.TEST"):
     """The identities after the exchange, or its error. `choice` is the client's security layer and authorization id."""
-    with acting_as(realm, principal), Wire(server.port) as wire:
+    with acting_as(realm, principal), ZooKeeper(server.port) as wire:
         context = gssapi.SecurityContext(name=gssapi.Name(service, gssapi.NameType.kerberos_principal), usage="initiate")
         error, token = wire.sasl(context.step())
-        if error != 0:
+        if error != "Ok":
             return error
         context.step(token)
         equal(context.unwrap(wire.sasl(b"")[1]).message, b"\1\0\0\0")
-        return wire.sasl(context.wrap(choice, False).message)[0] or wire.identities()
+        error, _ = wire.sasl(context.wrap(choice, False).message)
+        return identities(wire) if error == "Ok" else error
 
 
 def real_clients(site):
@@ -110,8 +112,8 @@ def tokens_are_not_replayed(site):
         with acting_as(realm, "alice"):
             name = gssapi.Name("zookeeper/localhost", gssapi.NameType.kerberos_principal)
             token = gssapi.SecurityContext(name=name, usage="initiate").step()
-        for sent, error in ((token[:-1], AUTH_FAILED), (b"\x60\x00", AUTH_FAILED), (token, 0), (token, AUTH_FAILED)):
-            with Wire(server.port) as wire:
+        for sent, error in ((token[:-1], AUTH_FAILED), (b"\x60\x00", AUTH_FAILED), (token, "Ok"), (token, AUTH_FAILED)):
+            with ZooKeeper(server.port) as wire:
                 equal(wire.sasl(sent)[0], error)
 
 

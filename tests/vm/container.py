@@ -1,7 +1,7 @@
 """The container image under podman, as docs/install.md says."""
 from tests import ROOT
 from tests.harness.report import check, equal
-from tests.operations.runbook import read_page
+from tests.harness.runbook import read_page
 from tests.vm import image as images
 from tests.vm.machine import Machine
 from tests.vm.services import LOCAL, check_data, fill

@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 
 from tests.harness.report import check, eventually
-from tests.operations.runbook import PREAMBLE
+from tests.harness.runbook import PREAMBLE
 
 SECONDS = 600  # emulation is slow, and more so on a busy host
 # With random addresses, QEMU would translate the shared libraries again for every process.

@@ -3,8 +3,8 @@ import contextlib
 import json
 import socket
 
+from tests.harness import runbook
 from tests.harness.report import check, equal
-from tests.operations import runbook
 from tests.vm.image import HOSTS
 from tests.vm.machine import Machine, free_port
 

@@ -9,14 +9,11 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from tests import CLIENTS
 from tests.chaos.anomalies.checker import Transaction, find_anomalies
-from tests.harness import drivers, registries
+from tests.harness import confluent, drivers
 from tests.harness.report import check
-from tests.interop.fetch_clients import SERIALIZERS
 
-registries.python_packages(SERIALIZERS, CLIENTS / "serializers")
-sys.path.insert(0, str(CLIENTS / "serializers"))
+sys.path.insert(0, str(confluent.install()))
 import confluent_kafka  # noqa: E402 (the newest librdkafka, from the folder above)
 
 JAVA = drivers.java(drivers.JAVA_VERSIONS[-1])

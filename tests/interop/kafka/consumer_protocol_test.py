@@ -17,7 +17,7 @@ from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 from tests.harness.servers import page
-from tests.interop.kafka.streams import Writer
+from tests.harness.streams import Writer
 
 GROUP, TOPIC, PARTITIONS, RATE, SECONDS = "g", "work", 6, 100, 120
 SLOT = ord(GROUP) % 50

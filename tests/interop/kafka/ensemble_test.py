@@ -18,7 +18,7 @@ from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
 from tests.harness.drivers import Driver
-from tests.interop.kafka.streams import Follower, Member, Writer
+from tests.harness.streams import Follower, Member, Writer
 
 TOPIC, PARTITIONS, RATE = "flow", 6, 1000
 SESSION_SECONDS = 4

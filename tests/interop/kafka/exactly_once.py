@@ -5,7 +5,7 @@ import os
 from tests.harness import drivers
 from tests.harness.java import JAVA
 from tests.harness.report import check, equal, eventually
-from tests.interop.kafka.streams import Stream
+from tests.harness.streams import Stream
 
 INPUT, PARTITIONS, KEYS = "input", 3, 5
 # The applications pause inside their transactions, so a kill nearly always finds one open, and the input lasts for 20 minutes.

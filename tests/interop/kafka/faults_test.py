@@ -20,7 +20,7 @@ from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
 from tests.harness.drivers import JAVA_VERSIONS, Driver, java
-from tests.interop.kafka.streams import Follower, Writer
+from tests.harness.streams import Follower, Writer
 
 TOPIC, PARTITIONS = "numbers", 6
 MESSAGES = 100000

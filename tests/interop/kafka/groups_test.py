@@ -15,7 +15,7 @@ from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
 
 from tests.harness.drivers import Driver
-from tests.interop.kafka.streams import Member, Writer
+from tests.harness.streams import Member, Writer
 
 TOPIC, PARTITIONS, RATE = "work", 6, 600
 SESSION_MS = 3000

@@ -13,7 +13,7 @@ from tests.harness.brokers import Brokers
 from tests.harness.drivers import Driver
 from tests.harness.ensemble import Scratch, arguments
 from tests.harness.report import Report, check, equal, eventually
-from tests.interop.kafka.streams import Member
+from tests.harness.streams import Member
 
 # Longer than the 30 s for which a broker waits for its id at least.
 SETTINGS = {"zookeeper.session.timeout.ms": "35000"}

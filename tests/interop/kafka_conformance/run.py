@@ -7,14 +7,13 @@ difference that differences.py does not list, and on a listed one that it does n
 import argparse
 import collections
 import contextlib
-import importlib
 import re
 import sys
 
-from tests import CLIENTS, ROOT
+from tests import ROOT
+from tests.harness.apache_kafka import KraftCluster, server_class_path
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch
-from tests.harness.registries import java_class_path
 from tests.harness.report import Report, eventually
 from tests.interop.kafka_conformance import administration, groups, records, session
 from tests.interop.kafka_conformance.differences import DIFFERENCES
@@ -33,22 +32,17 @@ def table():
     return "| What | Kafka 4.4 | Synod |\n| --- | --- | --- |\n" + "".join(f"| {d.what} | {d.kafka} | {d.synod} |\n" for d in DIFFERENCES)
 
 
-def class_path():
-    return java_class_path(str(ROOT / "tests/bench/apache_kafka"), str(CLIENTS / "kafka-server-4.4.0"), "-Dkafka.version=4.4.0")
-
-
 def record_kafka(path):
     """The versions that it announces, and its replies."""
-    sys.path.append(str(ROOT / "scripts/bench"))
-    kafka = importlib.import_module("apache_kafka").ApacheKafka(path, class_path(), False, nodes=(1,), settings=SETTINGS | ONE_NODE)
-    port = int(kafka.brokers().split(":")[1])
+    kafka = KraftCluster(f"{path}/apache-kafka", [1], lambda *_: SETTINGS | ONE_NODE, server_class_path("4.4.0"))
+    port = kafka.base_port + 1
 
     def announced():
         with contextlib.suppress(OSError):
             return session.announced(port)
     try:
-        kafka.prepare()
-        kafka.start_fresh()
+        kafka.format()
+        kafka.start()
         versions = eventually(announced, "Kafka has started", 300)
         return versions, session.record(port, MODULES, versions)
     finally:
@@ -98,7 +92,7 @@ def main():
     parser.add_argument("--check-docs", action="store_true", help="only check that table")
     given, report = parser.parse_args(), Report()
     if given.fetch:
-        class_path()
+        server_class_path("4.4.0")
         return 0
     if given.write_docs:
         PAGE.write_text(TABLE.sub(lambda _: table(), PAGE.read_text()))

@@ -13,9 +13,9 @@ from kazoo.security import make_digest_acl, make_digest_acl_credential
 
 from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, check, equal, eventually, main
 from tests.harness.java import JAVA, curator_class_path
+from tests.harness.membership import expect_states, lines_of, mode, session, start_new, voters
 from tests.harness.report import raises
 from tests.interop.zkcli.shell import Shell
-from tests.operations.membership import expect_states, lines_of, mode, session, start_new, voters
 
 
 def version_of(config):

@@ -1,4 +1,4 @@
-"""Three brokers with two log directories each, under verified load. For disks_test.py and scripts/bench/disks.py."""
+"""Three brokers with two log directories each, under verified load. For tests/operations/disks_test.py and scripts/bench/disks.py."""
 import contextlib
 import shutil
 import signal
@@ -10,8 +10,8 @@ from tests import BIN
 from tests.harness.drivers import Kcat
 from tests.harness.hosts import DEADLINE_SECONDS, Site, check, equal, eventually
 from tests.harness.kafka_wire import Connection, errors
-from tests.interop.kafka.streams import Writer
-from tests.operations.loop_disk import LoopDisk
+from tests.harness.loop_disk import LoopDisk
+from tests.harness.streams import Writer
 
 BROKERS = (1, 2, 3)
 # Topics of one partition, and their replicas. The letter is the log directory, and the digit the preferred leader.
@@ -56,8 +56,7 @@ class DiskCluster:
                 host.stop()
 
     def ask(self, broker: int, api: str, **request: object) -> Any:
-        connection = Connection(self.site.broker(broker).port)
-        with connection.socket, connection.file:
+        with Connection(self.site.broker(broker).port) as connection:
             return connection.ask(api, **request)
 
     def partition(self, topic: str, broker: int = 2) -> Any:

@@ -1,25 +1,20 @@
-"""The clusters of the tests and the benchmark of links: Synod's, and Apache Kafka's in KRaft mode."""
+"""The clusters of the tests and benchmarks of links and topic backups: Synod's, and Apache Kafka's in KRaft mode."""
 import json
 import subprocess
 from pathlib import Path
 
-from tests import BIN, CLIENTS, ROOT
+from tests import BIN
+from tests.harness.apache_kafka import KAFKA, KraftCluster, server_class_path
 from tests.harness.brokers import Brokers
 from tests.harness.drivers import Kcat
 from tests.harness.java import JAVA
-from tests.harness.registries import java_class_path
 from tests.harness.report import equal, eventually
-from tests.harness.servers import Process, write_config
+from tests.harness.servers import write_config
 
-KAFKA = "4.4.0"
 PATIENCE = 120
 PASSWORD = "Tr0ub4dor-link"
 SCRAM = "org.apache.kafka.common.security.scram.ScramLoginModule"
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
-
-
-def kafka_class_path(version=KAFKA):
-    return java_class_path(str(ROOT / "tests/bench/apache_kafka"), str(CLIENTS / f"kafka-server-{version}"), f"-Dkafka.version={version}")
 
 
 def wait(condition, what):
@@ -92,14 +87,11 @@ class SynodSite(Brokers, Cluster):
         return [int(file.read_text().split()[0]) for file in Path(self.data).glob("*/pid")]
 
 
-class KafkaSite(Cluster):
+class KafkaSite(KraftCluster, Cluster):
     """Node N listens on 26000+N, where everybody is a super user. With a key store it has ACLs, and SASL_SSL on 26020+N."""
 
     def __init__(self, directory, version=KAFKA, brokers=1, key_store=None, java=JAVA):
-        self.nodes = {number: Process(f"Kafka {number}", f"{directory}/{number}") for number in range(1, brokers + 1)}
-        self._java = [*java, "-Xmx1g", "-cp", kafka_class_path(version)]
-        for number, node in self.nodes.items():
-            listeners = f"PLAINTEXT://127.0.0.1:{26000 + number},CONTROLLER://127.0.0.1:{26010 + number}"
+        def settings_of(number, listeners):
             security = key_store and {
                 "listeners": f"{listeners},SASL_SSL://127.0.0.1:{26020 + number}", "ssl.keystore.type": "PEM",
                 "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
@@ -108,32 +100,25 @@ class KafkaSite(Cluster):
                 # Kafka 4 refuses the SCRAM nonce of Debian's librdkafka.
                 "listener.name.sasl_ssl.plain.sasl.jaas.config": f'{PLAIN} required user_app="{PASSWORD}";',
                 "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-            write_config(f"{node.directory}/server.properties", {
-                "process.roles": "broker,controller", "node.id": number, "log.dirs": f"{node.directory}/data", "listeners": listeners,
-                "controller.listener.names": "CONTROLLER", "auto.create.topics.enable": "false", "log.cleaner.backoff.ms": 500,
-                "controller.quorum.voters": ",".join(f"{each}@127.0.0.1:{26010 + each}" for each in self.nodes),
-                "log.cleaner.dedupe.buffer.size": 4 << 20, "group.initial.rebalance.delay.ms": 0, "transaction.state.log.min.isr": 1,
-                "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3, "min.insync.replicas": min(brokers, 2),
+            return {
+                "auto.create.topics.enable": "false", "log.cleaner.backoff.ms": 500, "log.cleaner.dedupe.buffer.size": 4 << 20,
+                "group.initial.rebalance.delay.ms": 0, "transaction.state.log.min.isr": 1, "min.insync.replicas": min(brokers, 2),
+                "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
                 **{f"{kind}.replication.factor": brokers for kind in ("default", "offsets.topic", "transaction.state.log")},
-                **(security or {})})
+                **(security or {})}
+        super().__init__(directory, range(1, brokers + 1), settings_of, server_class_path(version), (*java, "-Xmx1g"))
 
     def __enter__(self):
-        user = f"--add-scram=SCRAM-SHA-512=[name=link,password={PASSWORD}]"
-        for node in self.nodes.values():
-            node.launch([*self._java, "kafka.tools.StorageTool", "format", "--cluster-id=MkU3OEVBNTcwNTJENDM2Qg", user,
-                         "--config", f"{node.directory}/server.properties"])
-        for number, node in self.nodes.items():
-            equal(node.process.wait(), 0, node.log())
-            self.start_broker(number)
+        self.format(f"--add-scram=SCRAM-SHA-512=[name=link,password={PASSWORD}]")
+        self.start()
         self.wait_in_sync()
         return self
 
     def __exit__(self, *_):
-        for node in self.nodes.values():
-            node.stop()
+        self.stop()
 
     def start_broker(self, number):
-        self.nodes[number].launch([*self._java, "kafka.Kafka", f"{self.nodes[number].directory}/server.properties"])
+        self.nodes[number].start()
 
     def wait_in_sync(self):
         def in_sync(number):
@@ -143,9 +128,6 @@ class KafkaSite(Cluster):
                 each["leader"] > 0 and len(each["isrs"]) == len(each["replicas"]) for t in found["topics"] for each in t["partitions"])
         for number, node in self.nodes.items():
             node.wait_until(lambda number=number: in_sync(number), "has all replicas in sync", PATIENCE)
-
-    def bootstrap(self, first_port=26000):
-        return ",".join(f"127.0.0.1:{first_port + number}" for number in self.nodes)
 
     def synod(self, *words, code=0):
         return synod("--brokers", self.bootstrap(), "--timeout", "60s", *words, code=code)

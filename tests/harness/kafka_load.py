@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from tests import BIN
 from tests.harness import drivers
-from tests.migration.link_sites import wait
+from tests.harness.kafka_sites import wait
 
 
 def librdkafka(site):

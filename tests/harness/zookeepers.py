@@ -1,15 +1,12 @@
-"""Real ZooKeeper ensembles on loopback, as the source or the target of a migration."""
+"""Real ZooKeeper ensembles on loopback: the source or the target of a migration, or the reference for Synod's replies."""
 import os
 import signal
 
 from tests import CLIENTS, ROOT
-from tests.harness.hosts import DEADLINE_SECONDS, TOKEN, Site, check, equal, eventually, main, run
 from tests.harness.java import JAVA
 from tests.harness.registries import java_class_path
-from tests.harness.servers import Process, four_letters, mode_of, write_config, write_myid
-
-__all__ = ["DEADLINE_SECONDS", "DEBIAN", "JAVA", "LATEST", "SUPER", "SUPER_SETTINGS", "TOKEN", "Site",
-           "ZooKeeperEnsemble", "check", "class_path", "equal", "eventually", "four_letters", "main", "run"]
+from tests.harness.report import eventually
+from tests.harness.servers import DEADLINE_SECONDS, Process, four_letters, mode_of, write_config, write_myid
 
 DEBIAN, LATEST = "3.8", "3.9.5"
 # The super user's digest credentials, and the keys that enable it and TTL znodes in ZooKeeper and in Synod.
@@ -22,6 +19,11 @@ def class_path(version):
     if version == DEBIAN:
         return "/usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar"
     return java_class_path(ROOT / "tests/migration/zookeeper", CLIENTS / f"zookeeper-{version}", f"-Dzookeeper.version={version}")
+
+
+def server_command(config, version=DEBIAN, java=JAVA):
+    return [*java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true", "-cp", class_path(version),
+            "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(config)]
 
 
 class ZooKeeperServer(Process):
@@ -43,9 +45,7 @@ class ZooKeeperServer(Process):
         settings = {"dataDir": self.data, "dataLogDir": self.log_data, "clientPort": self.port, "clientPortAddress": "127.0.0.1",
                     **ensemble.settings}
         write_config(self.config, settings, [server.line() for server in ensemble.servers if len(ensemble.servers) > 1])
-        command = [*ensemble.java, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dzookeeper.jmx.log4j.disable=true",
-                   "-cp", class_path(ensemble.version), "org.apache.zookeeper.server.quorum.QuorumPeerMain", self.config]
-        return self.launch(command)
+        return self.launch(server_command(self.config, ensemble.version, ensemble.java))
 
     def freeze(self):
         self.process.send_signal(signal.SIGSTOP)

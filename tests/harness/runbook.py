@@ -9,8 +9,8 @@ from pathlib import Path
 
 from tests import BIN, ROOT
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually
+from tests.harness.machines import PACKAGING, PATH, UID, command_on, mount, mount_programs, set_up_system
 from tests.harness.servers import page
-from tests.operations.machines import PACKAGING, PATH, UID, command_on, mount, mount_programs, set_up_system
 
 NAMES = [(f"host{number}", f"127.0.1.{number}") for number in range(1, 5)]
 # Less disk space, and a shorter wait after a recovery.

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually
-from tests.operations.machines import PATH, mount
+from tests.harness.machines import PATH, mount
 
 EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH = 0x8004587D, 2
 # A frozen file system outlives its namespace, and its writers cannot be killed. So the inner shell thaws it when its input ends,
