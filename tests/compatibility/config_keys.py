@@ -13,7 +13,7 @@ from pathlib import Path
 
 from tests.compatibility import key_samples
 from tests.compatibility.harness import TIMEOUT, check, equal, eventually, program, run
-from tests.security import pki
+from tests.harness import pki
 
 # Added to every file: if the server does not warn about this key, its silence about the others means nothing.
 CONTROL = "compatibility.control.key"

@@ -14,13 +14,14 @@ from tests.compatibility import stored_topics
 from tests.compatibility.grpc_client import encoded
 from tests.compatibility.harness import TIMEOUT, equal, http_get
 from tests.compatibility.kafka_client import Kafka, batch
+from tests.compatibility.kafka_members import Producer
 from tests.compatibility.web_api import GROUP, TOPIC
 
 SINCE = (0, 2)
 PREFIX = "/api/v1"
 IDLE_GROUP = "without-members"
 # One request for each operation, in the order in which they are sent. {session} owns /console/lock and watches /console; it differs in
-# each round.
+# each round. {start_ms} is the start of the open transaction `aborted`.
 REQUESTS = f"""
 GET /openapi.yaml
 GET /console
@@ -59,6 +60,15 @@ GET /group?name={GROUP}
 POST /group/offsets?name={IDLE_GROUP}
 GET /traffic
 GET /transactions
+GET /acls
+POST /broker/settings?id=1
+GET /broker/settings?id=1
+POST /topic/partitions?name=topic-{{session}}&total=2
+POST /topic/election?name={TOPIC}&partition=0
+DELETE /topic/records?name={TOPIC}&partition=0&before=0
+DELETE /transaction?id=aborted&start_time_ms={{start_ms}}
+DELETE /group?name=deleted
+DELETE /topic?name=topic-{{session}}
 DELETE /znode?path=/console/written
 DELETE /session?id={{session}}
 """.strip().splitlines()
@@ -68,6 +78,7 @@ JSON_BODIES = {
     "POST /topic": {"retention.ms": "-1"},
     "POST /topic/settings": {"retention.ms": "-1", "segment.ms": None},
     "POST /topic/records": {"key": {"text": "key"}, "value": {"base64": "/w=="}, "headers": [{"name": "name", "value": {"text": "text"}}]},
+    "POST /broker/settings": {"message.max.bytes": "2000000", "log.retention.ms": None},
     "POST /group/offsets": [{"topic": TOPIC, "partition": 0, "offset": 0}],
 }
 FAILING = "GET /znode?path=/missing"
@@ -133,7 +144,11 @@ def _round(cluster):
         client.Lock("/console/lock", "holder").acquire()
         client.get("/console", watch=lambda _: None)
         session = hex(client.client_id[0])
-        return set().union(*(_answer(cluster, request.format(session=session), change) for request in [FAILING, *REQUESTS]))
+        Kafka(cluster).commit("deleted", TOPIC, 0, 0)
+        producer = Producer.start(Kafka(cluster), "aborted", 3_600_000)
+        producer.send("transactional", 0, "aborted")
+        values = {"session": session, "start_ms": producer.described()["transaction_start_time_ms"]}
+        return set().union(*(_answer(cluster, request.format(**values), change) for request in [FAILING, *REQUESTS]))
 
 
 def _described(cluster):

@@ -1,9 +1,13 @@
 """What the compatibility tests share: paths, the stored releases, and the cluster helpers of tests/harness."""
+import contextlib
 import os
+import struct
 import subprocess
+import time
 import urllib.error
 import urllib.request
 from pathlib import Path
+from unittest import mock
 
 from tests import ROOT
 from tests.harness.brokers import Brokers
@@ -15,6 +19,7 @@ __all__ = ["ROOT", "Report", "Scratch", "check", "equal", "eventually", "four_le
 HERE = Path(__file__).resolve().parent
 # Upper bound of every wait. It only ends a test that hangs.
 TIMEOUT = 60
+HOUR = 3600
 
 
 def number(release):
@@ -75,6 +80,18 @@ def same(got, want, what):
         equal(got, want, what)
 
 
+@contextlib.contextmanager
+def wall_clock(library, cluster, now):
+    """Programs that are started within read `now` as the time. Shuts the cluster down at the end."""
+    clock = Path(cluster.data) / "clock"
+    clock.write_bytes(struct.pack("q", int((now - time.time()) * 1e9)))
+    try:
+        with mock.patch.dict(os.environ, LD_PRELOAD=os.path.abspath(library), SYNOD_WALL_CLOCK=str(clock)):
+            yield
+    finally:
+        cluster.down()
+
+
 class Cluster(Brokers):
     """Adds the ports and paths of scripts/cluster.sh that Brokers does not name, and steps for all its processes."""
 
@@ -98,6 +115,10 @@ class Cluster(Brokers):
         self.kill_broker(broker, "TERM")
         with (Path(self.broker_data(broker)).parent / "server.properties").open("a") as file:
             file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        self.serve_broker(broker)
+
+    def serve_broker(self, broker):
+        """Starts it, and waits until it serves."""
         self.start_broker(broker)
         self.wait_broker(broker)
 
@@ -112,6 +133,10 @@ class Cluster(Brokers):
             self.start_broker(broker)
         for broker in self.broker_ids():
             self.wait_broker(broker)
+
+    def start_all(self):
+        self.start_servers()
+        self.start_brokers()
 
     def crash_servers(self):
         """All at the same moment, so that none of them is elected. A graceful shutdown could take a snapshot and leave no log to replay."""

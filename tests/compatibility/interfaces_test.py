@@ -1,6 +1,23 @@
 """Fails when something that a release offered to programs is gone: a flag, key, route, metric, field, or a part of a client's API.
 
     interfaces_test.py GENERATED_PROTO_DIRECTORY
+
+Each release has these lists in releases/COMMIT. An entry that no longer holds is a failure, and additions pass.
+
+    flags.txt           commands, options and environment variables of the three programs and the scripts, from --help of every command
+                        and the comment at the top of each script. A renamed option must stay in the help.
+    keys.txt            configuration keys that have an effect, each with a valid value: the server accepts it without a warning.
+    topic_settings.txt  topic settings, from DescribeConfigs.
+    routes.txt          HTTP routes, admin commands with their top-level JSON fields, and four-letter commands, of a running cluster.
+    api.txt             the operations of /api/v1: parameters, status, and the fields and types of responses, of a running cluster.
+    metrics.txt         names, types and labels, and the names in mntr and /commands/monitor, after a small load.
+    proto.txt           files, messages, fields with number and type, enum values and RPCs, from the descriptors of protoc.
+    client.txt          include paths and public declarations of the client and the recipes (client_api.PUBLIC_HEADERS). clang compiles a
+                        static_assert for each, so aliases, overloads, new fields and defaulted parameters pass.
+    python_program.py   a program for what the release added to the Python client. It runs with the current client.
+
+The lists show that a name exists, not that it behaves as before; the other suites cover behaviour. They do not include default values,
+positional arguments, the values that an option accepts, or keys without effect. The suite also checks that each list notices a removal.
 """
 import functools
 import logging

@@ -6,6 +6,7 @@ from kafka.protocol.api import Request, Response
 from kafka.protocol.commit import GroupCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest
 from kafka.protocol.fetch import FetchRequest
 from kafka.protocol.metadata import MetadataRequest
+from kafka.protocol.offset import OffsetRequest, OffsetResetStrategy
 from kafka.protocol.parser import KafkaProtocol
 from kafka.protocol.produce import ProduceRequest
 from kafka.protocol.types import Int16, Int32, Int64, Schema, String
@@ -14,7 +15,7 @@ from kafka.record.memory_records import MemoryRecords
 
 from tests.compatibility.grpc_client import encoded
 from tests.compatibility.harness import TIMEOUT, check, equal, eventually
-from tests.security import kafka_wire
+from tests.harness import kafka_wire
 
 CODECS = {"none": 0, "gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 # The protocol tells clients to ask again: the partition or group is being loaded, or has just moved.
@@ -144,11 +145,14 @@ class Kafka:
     def high_watermark(self, topic, partition):
         return self._fetch(topic, partition, 0)[0]
 
-    def read(self, topic, partition):
-        """All records below the high watermark."""
+    def first_offset(self, topic, partition):
+        return self.to_leader(topic, partition, OffsetRequest[1](-1, [(topic, [(partition, OffsetResetStrategy.EARLIEST)])]))[1]
+
+    def read(self, topic, partition, start=0):
+        """All records from `start` to the high watermark."""
         records = []
         while True:
-            offset = records[-1]["offset"] + 1 if records else 0
+            offset = records[-1]["offset"] + 1 if records else start
             more = [record for record in decode(self._fetch(topic, partition, offset)[-1]) if record["offset"] >= offset]
             if not more:
                 return records

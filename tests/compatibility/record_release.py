@@ -1,6 +1,7 @@
 """Records a release in tests/compatibility/releases/COMMIT: a stored cluster, the stored cases and the lists of its interfaces.
 
-It needs a checkout of the release in which the three programs are built. See docs/upgrades.md.
+It needs a checkout of the release in which the three programs are built, and Garage (scripts/garage.sh).
+See docs/internals/contributing.md.
 """
 import argparse
 import logging

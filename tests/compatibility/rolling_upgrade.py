@@ -1,4 +1,17 @@
-"""Rolls a loaded cluster from one set of programs to another, one process at a time. Run by scripts/upgrade.sh."""
+"""Rolls a loaded cluster from one set of programs to another, one process at a time. Run by scripts/upgrade.sh.
+
+It upgrades three coordinators and three brokers as docs/runbooks.md describes, and checks through /proc that each process runs the new
+program. The load is a ZooKeeper client and a gRPC client, each with an ephemeral node, and the old release's `synod produce` (idempotent,
+acks=all) and `synod consume --group`. One coordinator is rolled back and upgraded again, and then a multi of 6,000 operations and a
+membership change must succeed. At the end every acknowledged write must exist exactly once and in order, and the digests must agree.
+
+    from 0.1        that multi and the membership change are refused while the coordinators are mixed
+    from 0.1, 0.2   transactions are refused while the brokers are mixed, and brokers can be rolled back until the first transaction
+    from 0.3 on     a transaction stays open through every step and then commits, others abort, and a KIP-848 member keeps its epoch
+                    and partitions. A broker can be rolled back after a clean shutdown
+    from 0.3        the old broker refuses a directory after a crash, because it cannot replay the write-ahead log
+    from 0.4 on     a broker can also be rolled back after a crash, and upgraded again after another
+"""
 import argparse
 import contextlib
 import logging
@@ -9,7 +22,7 @@ from pathlib import Path
 
 from tests.compatibility import upgrade_transactions as transactions
 from tests.compatibility.grpc_client import Server
-from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually
+from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually, number
 from tests.compatibility.kafka_client import Kafka
 from tests.compatibility.kafka_members import LASTING_MEMBERS
 from tests.compatibility.large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
@@ -21,6 +34,7 @@ OPERATIONS_PER_STEP = 100
 # The release that knows only state-machine version 1.
 VERSION_1_RELEASE = "e9708d2"
 RELEASES_WITHOUT_TRANSACTIONS = ("e9708d2", "d7b3a3a")
+WRITE_AHEAD_LOG_SINCE = (0, 4)
 
 
 def check_runs(cluster, member, directory):
@@ -38,25 +52,25 @@ def wait_for_progress(clients):
         eventually(lambda client=client, goal=goal: reached(client, goal), f"progress of {client.name}", TIMEOUT)
 
 
-def upgrade(cluster, member, old, new, clients):
-    kind, number = member.split("-")
+def upgrade(cluster, member, old, new, clients, stop="TERM"):
+    kind, index = member.split("-")
     kill, start, wait = (cluster.kill_broker, cluster.start_broker, cluster.wait_broker) if kind == "broker" else (
         cluster.kill, cluster.start, cluster.wait)
     check_runs(cluster, member, old)
-    kill(int(number), "TERM")
+    kill(int(index), stop)
     wait_for_progress(clients)
-    start(int(number))
-    wait(int(number))
+    start(int(index))
+    wait(int(index))
     check_runs(cluster, member, new)
     Kafka(cluster).wait_in_sync(TOPIC)
     wait_for_progress(clients)
 
 
-def roll_back(cluster, member, old, new, clients):
+def roll_back(cluster, member, old, new, clients, stop="TERM"):
     """Runs the old program on the data that the new one wrote, then the new one again."""
     for before, after in ((new, old), (old, new)):
         os.environ["SYNOD_BIN_DIR"] = str(after)
-        upgrade(cluster, member, before, after, clients)
+        upgrade(cluster, member, before, after, clients, stop)
 
 
 def roll_back_brokers(cluster, old, new, clients):
@@ -111,8 +125,11 @@ def roll(report, release, directory, given):
                 report.run("the mixed brokers refuse transactions", transactions.check_transactions_refused, cluster)
         if open_work:
             report.run("the transaction commits with the records of every step", open_work.check_commit)
-            report.run("the old broker refuses a directory after a crash", transactions.check_old_broker_refuses_directory,
-                       cluster, 2, old, "KILL")
+            if number(release) < WRITE_AHEAD_LOG_SINCE:
+                report.run("the old broker refuses a directory after a crash", transactions.check_old_broker_refuses_directory,
+                           cluster, 2, old, "KILL")
+            else:
+                report.run("a broker can be rolled back after a crash", roll_back, cluster, "broker-2", old, new, clients, "KILL")
             report.run("a broker can be rolled back after a clean shutdown", roll_back, cluster, "broker-2", old, new, clients)
         else:
             if not report.run("the brokers can be rolled back before the first transaction", roll_back_brokers, cluster, old, new, clients):

@@ -5,6 +5,9 @@ A case has:
     SERVERS, BROKERS, SETTINGS, BROKER_SETTINGS the cluster to start
     write(release, cluster)                     brings it into that state and stops it; returns what to expect, as JSON values
     compare(test, release, cluster, expected)   checks the unpacked cluster with the current programs
+    damaged(test, release, cluster, expected)   optional: damages the unpacked cluster, and shows that a check of compare() then fails
+
+The case `bucket` has neither of the last two: stored_bucket_test.py checks it.
 """
 import json
 import time
@@ -13,7 +16,10 @@ from tests.compatibility import stored_cluster, stored_files
 from tests.compatibility.cases import (
     absent_broker,
     backup,
+    bucket,
     consumer_group,
+    kept_topic,
+    link,
     log_directories,
     maintenance,
     membership,
@@ -21,14 +27,18 @@ from tests.compatibility.cases import (
     recovering,
     restored,
     secured,
+    set_aside,
     settings,
+    topic_backup,
     transactions,
+    write_ahead_log,
 )
 from tests.compatibility.harness import Cluster
 
 CASES = {case.__name__.rpartition(".")[2]: case for case in (
     membership, restored, migrated, backup, secured, maintenance, recovering,
-    transactions, consumer_group, log_directories, settings, absent_broker)}
+    transactions, consumer_group, log_directories, settings, absent_broker,
+    write_ahead_log, link, kept_topic, set_aside, topic_backup, bucket)}
 
 
 def record(release, name, directory):

@@ -2,27 +2,39 @@
 
     stored_data_test.py WALL_CLOCK_LIBRARY      the library built from tests/support/wall_clock.cc
 
-The servers' wall clock is set relative to the time of writing, so the result does not depend on the date of the run.
-SYNOD_STORED_REPEATS=0 leaves out the archives in REPEATS.
+A release's main cluster (cluster.tar.xz) has three coordinators and three brokers. It is started with the release's configuration files,
+and compared with what clients recorded when it was written (expected.json.xz):
+
+    znodes      of every kind, in the snapshot and in the log after it: data, every Stat field, ACL, mode and TTL, on each coordinator.
+                Sequence counters continue, and quotas and ACLs are enforced.
+    sessions    of both protocols resume on each coordinator and own their ephemeral nodes. A repeated gRPC write gets its stored reply.
+    watches     the events after a cursor, on each coordinator, with and without credentials.
+    topics      with several segments, every codec, compaction and an idempotent producer, after a graceful shutdown and after a crash:
+                replicas, settings, and every record's offset, key, value, headers, timestamp and codec. Duplicates are recognised.
+    groups      offsets, metadata, members, assignment and generation.
+    the export  (export.jsonl.xz) imports to the same data, ACLs, modes and TTLs.
+
+A silent repair is a failure. Each coordinator must pass --verify, and must report its recorded identity, snapshot and log when started
+without its peers. Brokers must not fetch stored records from each other, and must not log anything about a partition's directory.
+
+The other archives are small clusters in states that this one does not reach. Each module in cases/ says what it stores and checks.
+The scenarios named `damaged` show that the checks can fail.
+
+The servers' wall clock is set to one hour after the data was written, so the result does not depend on the date of the run. The oldest
+main cluster is also opened twenty years later. SYNOD_STORED_REPEATS=0, which CI sets, leaves out the archives that having() calls repeats.
 """
-import contextlib
 import copy
 import os
 import shutil
-import struct
 import sys
-import time
 from pathlib import Path
-from unittest import mock
 
 from tests.compatibility import stored_cases, stored_cluster, stored_topics, stored_znodes
-from tests.compatibility.harness import Report, Scratch, check, equal, fails, releases
+from tests.compatibility.cases import bucket
+from tests.compatibility.harness import HOUR, Report, Scratch, check, equal, fails, releases, wall_clock
 from tests.compatibility.kafka_client import Kafka, batch
 
-HOUR = 3600
 YEAR = 365 * 24 * HOUR
-# The archives of a release whose formats are all in its other archives, or in those of earlier releases.
-REPEATS = {"17b6a54b": {"cluster", "membership", "restored", "migrated", "backup", "maintenance", "recovering"}}
 
 
 def start_brokers(cluster, expected):
@@ -116,22 +128,17 @@ def damaged(test, release, cluster, expected, _):
     test("a replica fetched again is noticed", fails, "fetched", stored_topics.check_nothing_fetched, kafka, expected)
 
 
-@contextlib.contextmanager
-def wall_clock(cluster, now):
-    """Programs that are started within read `now` as the time. Shuts the cluster down at the end."""
-    clock = Path(cluster.data) / "clock"
-    clock.write_bytes(struct.pack("q", int((now - time.time()) * 1e9)))
-    try:
-        with mock.patch.dict(os.environ, LD_PRELOAD=os.path.abspath(sys.argv[1]), SYNOD_WALL_CLOCK=str(clock)):
-            yield
-    finally:
-        cluster.down()
-
-
 def having(archive, since=(0, 1)):
-    """The releases whose archive of this name is to be opened."""
-    left_out = REPEATS if os.environ.get("SYNOD_STORED_REPEATS") == "0" else {}
-    return [release for release in releases(since) if archive not in left_out.get(release.name, ())]
+    """The releases whose archive of this name is to be opened.
+
+    The first release that has it holds its oldest formats, and the newest release holds all later ones, so those between are repeats.
+    The main cluster of the release before the newest is none, because many users upgrade from it.
+    """
+    found = releases(since)
+    if os.environ.get("SYNOD_STORED_REPEATS") != "0":
+        return found
+    newest = found[-2:] if archive == "cluster" else found[-1:]
+    return [release for release in found if release == found[0] or release in newest]
 
 
 def main():
@@ -149,13 +156,18 @@ def main():
         for release in chosen:
             cluster, expected = stored_cluster.unpack(release, Path(scratch.path) / release.name / scenario.__name__)
             now = expected["written_at"] + age
-            with wall_clock(cluster, now):
+            with wall_clock(sys.argv[1], cluster, now):
                 scenario(named(f"{release.name} {scenario.__name__}"), release, cluster, expected, now)
     for name, case in stored_cases.CASES.items():
-        for release in having(name, case.SINCE):
-            cluster, expected = stored_cases.unpack(release, name, Path(scratch.path) / release.name / name)
-            with wall_clock(cluster, expected["written_at"] + HOUR):
-                case.compare(named(f"{release.name} {name}"), release, cluster, expected)
+        if case is bucket:  # it needs Garage; stored_bucket_test.py checks it
+            continue
+        runs = [(release, name, case.compare) for release in having(name, case.SINCE)]
+        if hasattr(case, "damaged"):
+            runs.append((releases(case.SINCE)[0], f"{name}-damaged", case.damaged))
+        for release, title, scenario in runs:
+            cluster, expected = stored_cases.unpack(release, name, Path(scratch.path) / release.name / title)
+            with wall_clock(sys.argv[1], cluster, expected["written_at"] + HOUR):
+                scenario(named(f"{release.name} {title}"), release, cluster, expected)
     scratch.end(report.failed)
     return report.end()
 

@@ -1,6 +1,7 @@
 """The coordinators' part of a stored cluster: what the release writes, and the checks of what a later release reads."""
 import base64
 import hashlib
+import json
 import lzma
 import socket
 import struct
@@ -33,6 +34,11 @@ def synod_command(cluster, *words):
 def synod(cluster, *words):
     """The output of a command of the super user, which must succeed."""
     return run(*synod_command(cluster, *words))
+
+
+def synod_json(cluster, *words):
+    """The objects that a command prints with --json, without its notices."""
+    return [json.loads(line) for line in synod(cluster, "--json", *words).splitlines() if line.startswith("{")]
 
 
 def take_snapshots(release, cluster, servers):

@@ -57,11 +57,6 @@ def write(release, cluster):
     return {"records": records, "purged_offset": purged, **expected}
 
 
-def _start(cluster, broker):
-    cluster.start_broker(broker)
-    cluster.wait_broker(broker)
-
-
 def _check_leader(kafka, expected):
     """Without its file, the purged offset would be the higher cleaned offset."""
     same(kafka.read(TOPIC, 0), expected["records"], "records")
@@ -69,7 +64,7 @@ def _check_leader(kafka, expected):
 
 
 def _check_follower(kafka, expected):
-    _start(kafka.cluster, 2)
+    kafka.cluster.serve_broker(2)
     kafka.wait_in_sync(TOPIC)
     keys = [record["key"] for record in expected["records"]]
     eventually(lambda: _stored_keys(kafka.cluster, 2) == keys, "broker 2 has the leader's keys and no other", TIMEOUT)
@@ -83,7 +78,7 @@ def _check_maintenance(kafka):
 
 
 def compare(test, release, cluster, expected):
-    if stored_ensemble.opens(test, release, cluster, expected) and test("broker 1 starts", _start, cluster, 1):
+    if stored_ensemble.opens(test, release, cluster, expected) and test("broker 1 starts", cluster.serve_broker, 1):
         kafka = Kafka(cluster)
         test("it has its records and its purged offset", _check_leader, kafka, expected)
         test("broker 2 returns and loses the deleted key", _check_follower, kafka, expected)

@@ -29,22 +29,26 @@ def _verified(path):
     return {**json.loads(run(program("synod"), "--json", "backup", "--verify", path)), "file": None}
 
 
-def _write_points(release, cluster, owner):
-    """Returns {name: {the arguments of --restore, the znodes to expect}}."""
-    def point(source, *options):
-        return {"source": source, "options": options, "znodes": _kept(stored_ensemble.tree(release, cluster))}
+def _point(release, cluster, source, *options):
+    return {"source": source, "options": options, "znodes": _kept(stored_ensemble.tree(release, cluster))}
 
-    points = {"the backup": point(FILE)}
+
+def write_archive_points(release, cluster, owner):
+    """Writes while an archiver runs. Returns {name: {the arguments of --restore, the znodes to expect}}."""
+    def point(*options):
+        return _point(release, cluster, ARCHIVE, *options)
+
+    points = {}
     stored_znodes.write_nodes(owner, IN_LOG)
     zxid = owner.do(create={"path": IN_LOG + "/at-zxid"})["result"]["stat"]["czxid"]
-    points["a zxid of the archive"] = point(ARCHIVE, "--to-zxid", hex(int(zxid)))
+    points["a zxid of the archive"] = point("--to-zxid", hex(int(zxid)))
     written = int(owner.do(create={"path": IN_LOG + "/at-time"})["result"]["stat"]["ctime_ms"]) / 1000
     # A whole second, with a margin to the writes on both sides.
     between = int(written) + 2
-    points["a time of the archive"] = point(ARCHIVE, "--to-time", datetime.fromtimestamp(between, UTC).strftime("%Y-%m-%dT%H:%M:%SZ"))
+    points["a time of the archive"] = point("--to-time", datetime.fromtimestamp(between, UTC).strftime("%Y-%m-%dT%H:%M:%SZ"))
     eventually(lambda: time.time() > between + 1, "the clock passes the chosen time", TIMEOUT)
     owner.do(delete={"path": IN_LOG + "/at-zxid", "version": 0})
-    points["the end of the archive"] = point(ARCHIVE)
+    points["the end of the archive"] = point()
     return points
 
 
@@ -57,7 +61,7 @@ def write(release, cluster):
         with subprocess.Popen(synod_command(cluster, "backup", "--follow", archive), stdout=subprocess.DEVNULL) as archiver:
             try:
                 eventually(lambda: list(archive.glob("*.log")), "the archiver has taken its backup", TIMEOUT)
-                points = _write_points(release, cluster, owner)
+                points = {"the backup": _point(release, cluster, FILE), **write_archive_points(release, cluster, owner)}
                 end = int(owner.do(sync={"path": "/"})["zxid"])
                 eventually(lambda: _verified(archive)["last_zxid"] == end, f"zxid {end} is archived", TIMEOUT)
             finally:
@@ -74,7 +78,7 @@ def _check_verify(cluster, expected):
         same({name: found.get(name) for name in want}, want, f"the report on {source}")
 
 
-def _check_restore(release, cluster, point, lineage):
+def check_restore(release, cluster, point, lineage):
     stored_ensemble.offline(cluster, 1, "--restore", Path(cluster.data) / point["source"], *point["options"], "--fence-wait", 0,
                             "--counter-gap", GAP)
     try:
@@ -89,4 +93,4 @@ def _check_restore(release, cluster, point, lineage):
 def compare(test, release, cluster, expected):
     test("the backup and the archive pass --verify", _check_verify, cluster, expected)
     for name, point in expected["points"].items():
-        test(f"{name} is restored", _check_restore, release, cluster, point, expected["lineage_id"])
+        test(f"{name} is restored", check_restore, release, cluster, point, expected["lineage_id"])

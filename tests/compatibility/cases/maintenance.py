@@ -12,7 +12,9 @@ from tests.compatibility.stored_znodes import connect, synod, synod_command
 SINCE = (0, 2)
 SERVERS, BROKERS = 1, 2
 SETTINGS = {}
-BROKER_SETTINGS = {**stored_topics.BROKER_SETTINGS, "group.initial.rebalance.delay.ms": 0, "replica.fetch.max.bytes": 1000}
+# The deleted topic is not kept; kept_topic.py has one that is.
+BROKER_SETTINGS = {**stored_topics.BROKER_SETTINGS, "group.initial.rebalance.delay.ms": 0, "replica.fetch.max.bytes": 1000,
+                   "synod.deleted.topic.retention.ms": 0}
 GROUP = "large"
 RECORD = "/synod/reassignment"
 

@@ -2,13 +2,12 @@
 
 After the backup, broker 2 became the leader and alone took more records. Only its journal has the topic's new retention.
 """
-import json
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble, stored_topics
 from tests.compatibility.harness import TIMEOUT, eventually, same
 from tests.compatibility.kafka_client import Kafka, batch
-from tests.compatibility.stored_znodes import synod
+from tests.compatibility.stored_znodes import synod, synod_json
 
 SINCE = (0, 2)
 SERVERS, BROKERS = 1, 2
@@ -18,7 +17,7 @@ RETENTION_MS = str(2 * int(stored_topics.CENTURY_MS))
 
 
 def _listed(cluster, command):
-    return [json.loads(line) for line in synod(cluster, "--json", "topic", command).splitlines() if line.startswith("{")]
+    return synod_json(cluster, "topic", command)
 
 
 def _produce(kafka, topic, value):

@@ -1,13 +1,17 @@
-"""A broker with SCRAM users, Kafka ACLs and quotas. Its plaintext listener belongs to the super user ANONYMOUS."""
+"""A broker with SCRAM users, Kafka ACLs and quotas. Its plaintext listener belongs to the super user ANONYMOUS.
+
+From release 0.3 on it also has an ACL znode of version 2, and from 0.4 on a group that names the principal that created it.
+"""
 import json
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble
-from tests.compatibility.harness import check, equal, number, same
+from tests.compatibility.grpc_client import encoded
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually, number, same
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.stored_cluster import BASE_PORT
 from tests.compatibility.stored_znodes import synod
-from tests.security import kafka_acl_site, kafka_wire, sasl_wire
+from tests.harness import kafka_requests, kafka_wire, sasl_wire
 
 SINCE = (0, 2)
 SERVERS, BROKERS = 1, 1
@@ -24,13 +28,15 @@ TOPICS = ("orders", "logs-app", "logs-secret", "other")
 # No znode can have these names, so their entries are in ACL znodes of version 2.
 SLASHES_SINCE = (0, 3)
 SLASHES = (f"Allow {ALICE} Describe Group team/*", f"Deny {ALICE} Describe Group team/secret")
-DENIED = {kafka_acl_site.DENIALS["Topic"]}
+PRINCIPAL_SINCE = (0, 4)
+GROUP = "billing"
+DENIED = {kafka_requests.DENIALS["Topic"]}
 
 
 def _described():
     """ACLs, quotas and credentials, as the broker lists them in Kafka's protocol."""
     admin = kafka_wire.Connection(PLAIN_PORT)
-    answers = {"acls": admin.ask("DescribeAcls", 2, **kafka_acl_site.EVERY_ACL)["resources"],
+    answers = {"acls": admin.ask("DescribeAcls", 2, **kafka_requests.EVERY_ACL)["resources"],
                "quotas": admin.ask("DescribeClientQuotas", 1, components=[])["entries"],
                "users": admin.ask("DescribeUserScramCredentials", 0)["results"]}
     return {name: _unordered(answer) for name, answer in answers.items()}
@@ -59,13 +65,17 @@ def write(release, cluster):
                   ("--default-user", "--produce", "4M"), ("--default-client-id", "--consume", "5M")):
         synod(cluster, "user", "quota", *words)
     admin = kafka_wire.Connection(PLAIN_PORT)
-    kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic orders", f"Allow {ALICE} Read Group billing", "Allow * Write Topic logs-*",
+    kafka_requests.grant(admin, f"Allow {ALICE} Write Topic orders", f"Allow {ALICE} Read Group billing", "Allow * Write Topic logs-*",
                          f"Deny {BOB} All Topic logs-secret", f"Allow {BOB} Describe Cluster")
-    kafka_acl_site.grant(admin, f"Allow {ALICE} Write Topic other", host="192.0.2.1")
-    kafka_acl_site.grant(admin, *SLASHES)
+    kafka_requests.grant(admin, f"Allow {ALICE} Write Topic other", host="192.0.2.1")
+    kafka_requests.grant(admin, *SLASHES)
     # The broker answers CreateAcls when it has seen that change, and so all earlier ones.
     described = _described()
     equal({name: len(found) for name, found in described.items()}, {"acls": 8, "quotas": 4, "users": 2}, "entries")
+    if number(release) >= PRINCIPAL_SINCE:
+        kafka_requests.grant(admin, f"Allow {ALICE} Read Topic orders")
+        described = _described()
+        _commit(ALICE, 1)
     cluster.kill_broker(1, "TERM")
     cluster.start_brokers()
     salt = _invented_salt()
@@ -97,7 +107,20 @@ def _ask(user, name, version, request):
 
 
 def _produce(user, topic, size=1):
-    return _ask(user, "Produce", 7, kafka_acl_site.produce_request(topic, records=batch([(0, None, b"x" * size, [])])))
+    return _ask(user, "Produce", 7, kafka_requests.produce_request(topic, records=batch([(0, None, b"x" * size, [])])))
+
+
+def _commit(user, offset):
+    request = {"group_id": GROUP, "topics": [{"name": "orders", "partitions": [{"committed_offset": offset}]}]}
+    eventually(lambda: not kafka_wire.errors(_ask(user, "OffsetCommit", 7, request)), f"{user} commits an offset", TIMEOUT)
+
+
+def _check_principal(release, cluster):
+    """Another principal's commit does not take the group over."""
+    kafka, path = Kafka(cluster), f"/consumers/{GROUP}"
+    equal(kafka.offsets(GROUP), {"orders-0": [1, ""]}, "offsets")
+    kafka.commit(GROUP, "orders", 0, 2)
+    equal(stored_ensemble.tree(release, cluster, path)[path]["data"], {"value": encoded(f"User:{ALICE}".encode())}, path)
 
 
 def _check_acls(cluster):
@@ -110,7 +133,7 @@ def _check_acls(cluster):
 
 def _check_slashes():
     def denied(group):
-        return kafka_acl_site.DENIALS["Group"] in kafka_wire.errors(_ask(ALICE, "FindCoordinator", 2, {"key": group}))
+        return kafka_requests.DENIALS["Group"] in kafka_wire.errors(_ask(ALICE, "FindCoordinator", 2, {"key": group}))
     equal([group for group in ("team/a", "team/secret", "teams") if denied(group)], ["team/secret", "teams"], "denied groups")
 
 
@@ -126,4 +149,6 @@ def compare(test, release, cluster, expected):
         test("ACLs allow and deny", _check_acls, cluster)
         if number(release) >= SLASHES_SINCE:
             test("ACLs on names with a slash allow and deny", _check_slashes)
+        if number(release) >= PRINCIPAL_SINCE:
+            test("a group keeps its offset and its principal", _check_principal, release, cluster)
         test("quotas throttle", _check_quotas)

@@ -9,7 +9,7 @@ from tests.compatibility.harness import TIMEOUT, check, equal, eventually, same
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.kafka_members import Member
 from tests.compatibility.stored_cluster import BASE_PORT
-from tests.security import kafka_acl_site, kafka_wire, pki
+from tests.harness import kafka_requests, kafka_wire, pki
 
 SINCE = (0, 3)
 SERVERS, BROKERS = 1, 1
@@ -71,7 +71,7 @@ def write(release, cluster):
 def _check_record_size(kafka):
     """The broker's own limit overrides that of all brokers."""
     kafka.produce(TOPIC, 0, batch([(1, None, b"x" * 1500, [])]))
-    request = kafka_acl_site.produce_request(TOPIC, records=batch([(1, None, b"x" * 2500, [])]))
+    request = kafka_requests.produce_request(TOPIC, records=batch([(1, None, b"x" * 2500, [])]))
     equal(kafka_wire.errors(kafka.ask(1, "Produce", 9, **request)), {MESSAGE_TOO_LARGE}, "error codes of a larger batch")
 
 
