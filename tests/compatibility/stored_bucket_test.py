@@ -2,8 +2,7 @@
 
 The ensemble is restored to a zxid, to a time and to the end of its archive. The topic is restored to both its points, in a new cluster.
 Each must equal what clients read when it was backed up. The same checks must fail when an object is missing.
-
-Only the restored coordinator gets a wall clock relative to the time of writing, because a request to S3 is signed with the real time.
+As in stored_data_test.py, the programs' wall clock is set to one hour after the data was written.
 """
 import shutil
 import sys
@@ -34,11 +33,14 @@ class Stored:
                 self.garage.curl(f"/{prefix}/{path.relative_to(self.objects)}", "--upload-file", path)
         return self.store(prefix)
 
+    def an_hour_later(self, cluster):
+        return wall_clock(BUILD / "lib/libwall_clock.so", cluster, self.expected["written_at"] + HOUR)
+
     def check_ensemble(self, store):
         archive = Path(self.cluster.data) / backup.ARCHIVE
         shutil.rmtree(archive, ignore_errors=True)
-        synod(self.cluster, "backup", *store, "--download", archive)
-        with wall_clock(BUILD / "lib/libwall_clock.so", self.cluster, self.expected["written_at"] + HOUR):
+        with self.an_hour_later(self.cluster):
+            synod(self.cluster, "backup", *store, "--download", archive)
             for point in self.expected["ensemble_points"].values():
                 backup.check_restore(self.release, self.cluster, point, self.expected["lineage_id"])
 
@@ -51,13 +53,11 @@ def stored_bucket(request, tmp_path_factory):
 
 
 @pytest.fixture(name="cluster")
-def new_cluster(tmp_path):
+def new_cluster(stored, tmp_path):
     cluster = Cluster(tmp_path, stored_cluster.BASE_PORT, 1, 1, stored_cluster.SETTINGS, bucket.BROKER_SETTINGS)
-    try:
+    with stored.an_hour_later(cluster):
         cluster.up()
         yield cluster
-    finally:
-        cluster.down()
 
 
 def test_ensemble_is_restored_to_every_point(stored):
@@ -66,7 +66,7 @@ def test_ensemble_is_restored_to_every_point(stored):
 
 def test_missing_part_of_the_log_is_noticed(stored):
     store = stored.upload("lacks-part", without=min(stored.objects.glob("ensemble/*/*.log/*")))
-    with pytest.raises(AssertionError, match="--download|--restore|restored znodes"):
+    with pytest.raises(AssertionError, match="missing or truncated"):
         stored.check_ensemble(store)
 
 
