@@ -1,5 +1,5 @@
 // The rules of docs/internals/contributing.md that a program can check: the floor plan, the bans, sizes, documents,
-// cited rules, mutants.
+// cited rules, mutants, the Python tests.
 //
 // Every check is a pure function from file contents to findings, so that each is itself tested on bad samples;
 // lint_test.cc runs them over the repository. A check knows paths relative to the repository's root, with '/'.
@@ -94,5 +94,9 @@ std::set<std::string> StatedRules(std::string_view document);
 std::set<std::string> CitedRules(std::string_view text);
 // Every mutant of tests/sim/mutants.txt can be built: what it replaces stands once in one of `sources`.
 std::vector<Finding> CheckMutants(const SourceFile& list, const std::vector<SourceFile>& sources);
+// A Python file imports only its own folder of tests/, tests/harness and tests/support. Scripts import only those two.
+std::vector<Finding> CheckTestImports(const std::vector<SourceFile>& files);
+// The Python suites that do not use pytest are exactly those of `list`. `files`: Python files and CMakeLists.txt.
+std::vector<Finding> CheckSuitesUsePytest(const SourceFile& list, const std::vector<SourceFile>& files);
 
 }  // namespace synod::lint

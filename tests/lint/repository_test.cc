@@ -95,6 +95,20 @@ TEST(Repository, EveryHeaderCompilesAlone) {
 
 TEST(Repository, TestsStepTheClock) { EXPECT_EQ(FindingsIn(Code(), CheckSleeps), ""); }
 
+TEST(Repository, TestAreasDoNotImportEachOther) {
+  std::vector<SourceFile> files = LoadTree(SourceDirectory(), "tests", {".py"});
+  for (SourceFile& file : LoadTree(SourceDirectory(), "scripts", {".py"})) files.push_back(std::move(file));
+  ASSERT_GT(files.size(), 100u);
+  EXPECT_EQ(ToString(CheckTestImports(files)), "");
+}
+
+TEST(Repository, NewPythonSuitesUsePytest) {
+  const std::vector<SourceFile> lists = LoadTree(SourceDirectory(), "tests/lint", {"suites_without_pytest.txt"});
+  ASSERT_EQ(lists.size(), 1u);
+  const std::vector<SourceFile> files = LoadTree(SourceDirectory(), "tests", {".py", "CMakeLists.txt"});
+  EXPECT_EQ(ToString(CheckSuitesUsePytest(lists[0], files)), "");
+}
+
 TEST(Repository, EveryDocumentIsLinkedAndNoLinkIsDead) {
   std::vector<SourceFile> documents = LoadTree(SourceDirectory(), "docs", {".md"});
   for (const std::string folder : {"", "coordinator", "broker"}) {

@@ -8,7 +8,7 @@ import struct
 import sys
 
 from tests.harness.hosts import check, equal, eventually, main
-from tests.harness.kafka_wire import APIS, Codec, Connection, batch, default_of, errors
+from tests.harness.kafka_wire import APIS, Codec, Connection, batch, default_of, errors, header, sized
 from tests.overload.request_costs import CLOSED, FULL, ONLY, Costs
 
 TOPICS = 2000 if FULL else 20
@@ -188,11 +188,7 @@ class Shapes:
             values[field.name] = [inner] if field.list else inner
             layout, values = field.struct, inner
         change(layout, values)
-        return (
-            struct.pack(">hhih", self.api.key, self.codec.version, 1, -1)
-            + b"\0" * self.codec.flexible
-            + self.codec.write(self.api.messages["Request"], request)
-        )
+        return header(self.api, self.codec.version) + self.codec.write(self.api.messages["Request"], request)
 
     def repeated(self, layout, field, count):
         return Encoded(count, self.codec.write_one(field, self.element(layout, field)) * count)
@@ -305,7 +301,7 @@ class Cluster:
     def send(self, frame):
         """The size of the response."""
         with socket.create_connection(("127.0.0.1", self.broker.port), 120) as connection, connection.makefile("rb") as responses:
-            connection.sendall(struct.pack(">i", len(frame)) + frame)
+            connection.sendall(sized(frame))
             size = responses.read(4)
             return struct.unpack(">i", size)[0] if size else CLOSED
 
@@ -371,7 +367,7 @@ def limits_are_named_and_leave_room_for_the_cluster(site):
     with contextlib.suppress(ConnectionError):
         equal(Connection(cluster.broker.port).ask("OffsetFetch", 7, topics=[{"name": "first", "partition_indexes": [0] * limit}]), None)
     eventually(lambda: f"has {limit + 1} array entries, and the limit is {limit}" in cluster.broker.log(), "the log names the limit")
-    equal(cluster.send(struct.pack(">hhih", APIS["Metadata"].key, 1, 1, -1) + bytes((16 << 20) + 1)), CLOSED, "a request above 16 MiB")
+    equal(cluster.send(header(APIS["Metadata"], 1) + bytes((16 << 20) + 1)), CLOSED, "a request above 16 MiB")
 
     equal(
         cluster.send(
@@ -447,7 +443,7 @@ def abandoned_fetches_do_not_pile_up(site):
     frame = shapes.frame((), fetch)
     for _ in range(5):
         with socket.create_connection(("127.0.0.1", cluster.broker.port)) as abandoned:
-            abandoned.sendall(struct.pack(">i", len(frame)) + frame)
+            abandoned.sendall(sized(frame))
     eventually(lambda: 'synod_broker_requests_total{api="Fetch"} 5' in cluster.broker.page("/metrics"), "five fetches wait", 60)
     check(cluster.send(frame) != CLOSED, "the next one does not wait for weeks")
 

@@ -22,7 +22,7 @@ from synod import Check, Compare, Create, Delete, DeleteTree, EventType, SetData
 
 
 @pytest.fixture(scope="module")
-def ensemble(request, tmp_path_factory):
+def ensemble(request):
     for running in running_site(request, 23000):
         running.start_ensemble(settings={"extendedTypesEnabled": "true", "watchWindowMb": 1})
         yield running
