@@ -26,7 +26,7 @@ import org.apache.kafka.common.resource.PatternType;
 import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.resource.ResourceType;
 
-/** Kafka's Java clients for apache_kafka.py: one JSON request on each line of the input, and one answer on each line of the output. */
+/** Kafka's Java clients for kafka_clients.py: one JSON request on each line of the input, and one answer on each line of the output. */
 public final class Client {
   private final Map<String, Admin> admins = new HashMap<>();
   private Load load;
