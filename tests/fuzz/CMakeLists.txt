@@ -3,12 +3,14 @@
 # a test, and what is like them.
 option(SYNOD_FUZZ "This tree is for the fuzzers; needs clang" OFF)
 
-set(kafka kafka.cc record_batch.cc partition_log.cc kafka_targets.cc)
-synod_test_library(fuzz_kafka_targets SOURCES ${kafka} DEPS broker_log broker_protocol sim_disk)
+set(exposed exposed_targets.cc request.cc connection.cc grpc_session.cc zookeeper_login.cc peer_message.cc
+  kafka.cc kafka_frames.cc kafka_sasl.cc sasl_message.cc record_batch.cc partition_log.cc)
+synod_test_library(fuzz_exposed_targets SOURCES ${exposed} DEPS coordinator_frontdoor_zookeeper coordinator_frontdoor_grpc coordinator_client
+  coordinator_transport broker_access broker_log broker_protocol sim_disk)
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
-list(REMOVE_ITEM sources ${kafka} only_kafka_targets.cc corpus_test.cc main.cc)
+list(REMOVE_ITEM sources ${exposed} only_exposed_targets.cc corpus_test.cc main.cc)
 synod_test_library(fuzz_targets SOURCES ${sources}
-  DEPS fuzz_kafka_targets coordinator_server coordinator_zkobserver broker_server broker_tools_console broker_tools_backup sim)
+  DEPS fuzz_exposed_targets coordinator_server coordinator_zkobserver broker_server broker_tools_console broker_tools_backup sim)
 
 if(SYNOD_FUZZ)
   # Everything below the parsers is watched too: that is where a value that they let through does its harm. -w: g++ is whom the warnings
@@ -32,6 +34,9 @@ endif()
 
 synod_test(fuzz_corpus_test SOURCES corpus_test.cc DEPS fuzz_targets LABELS asan INPUTS tests/fuzz/corpus)
 if(SYNOD_SANITIZER STREQUAL "address")
-  synod_test(fuzz_kafka_corpus_test SOURCES corpus_test.cc only_kafka_targets.cc DEPS fuzz_kafka_targets LABELS lifetimes
-    INPUTS tests/fuzz/corpus ENVIRONMENT GTEST_FILTER=-Corpora.ThereIsOneOfEachTarget)
+  # Of the Kafka listener and the simulator it takes single files, because their libraries depend on most of the project.
+  set(parts broker/frontdoor/frame_reader.cc broker/frontdoor/sasl_session.cc broker/group/subscription.cc tests/sim/ensemble_wire.cc)
+  list(TRANSFORM parts PREPEND ${PROJECT_SOURCE_DIR}/)
+  synod_test(fuzz_exposed_corpus_test SOURCES corpus_test.cc only_exposed_targets.cc ${parts} DEPS fuzz_exposed_targets LABELS lifetimes
+    COST 60 INPUTS tests/fuzz/corpus ENVIRONMENT GTEST_FILTER=-Corpora.ThereIsOneOfEachTarget)
 endif()

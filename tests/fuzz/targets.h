@@ -23,8 +23,9 @@ struct Target {
   std::vector<Seed> (*seeds)() = nullptr;  // null: make_corpus.py writes them
 };
 const std::vector<Target>& Targets();
-// Those of them that need only Kafka's protocol and the partition log.
-std::vector<Target> KafkaTargets();
+// Those of them that CI runs under the address sanitizer: all that a connection to a listener reaches before it has
+// authenticated, and the path of a producer's batch to the disk.
+std::vector<Target> ExposedTargets();
 // nullptr: none of that name.
 const Target* FindTarget(std::string_view name);
 
