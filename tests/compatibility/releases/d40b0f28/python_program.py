@@ -38,6 +38,7 @@ def wait_for(changes, want):
 
 def registrations(client, rival):
     client.create("/hosts")
+    rival.sync()  # its coordinator may be behind
     changes = queue.SimpleQueue()
     with rival.children_view(path="/hosts", on_change=changes.put) as hosts:
         expect((isinstance(hosts, synod.View), hosts.value, hosts.current, hosts.failure), (True, [], True, None))
