@@ -205,10 +205,10 @@ def one_address_tells_about_all_servers(site):
     for server in (second, third):
         server.start()
     text = until(lambda *words, **options: site.synod(*words, servers=[third, second, first], **options),
-                 "servers 2, 3 are running without data.*#lost-majority", "ensemble", "status", code=3)
+                 "coordinators 2, 3 are running without data.*#lost-majority", "ensemble", "status", code=3)
     check("Start" not in text, text)
     first.stop()
-    check("no server answers" in synod("--timeout", "300ms", "health", code=3).stderr, "the error of a server that is down")
+    check("no coordinator answers" in synod("--timeout", "300ms", "health", code=3).stderr, "the error of a server that is down")
 
 
 def the_log_names_its_time_zone(site):

@@ -268,9 +268,10 @@ def top_outlives_the_servers(site):
         check("needs an administrator" in refused.stderr, refused.stderr)
         check("quorum" in site.synod("--timeout", "3s", "session", "expire", name, admin=True, code=3).stderr, "no expiry without a quorum")
         third.stop()
-        terminal.shows(r"(?s)no server answers.*The last answer came at")
+        terminal.shows(r"(?s)no coordinator answers.*The last answer came at")
         for words in (("top",), ("session", "list"), ("session", "expire", name)):
-            check("no server answers" in run("synod", "--servers", first.address, "--timeout", "300ms", *words, code=3).stderr, words)
+            check("no coordinator answers" in run("synod", "--servers", first.address, "--timeout", "300ms", *words, code=3).stderr,
+                  words)
         for server in (first, second, third):
             server.start()
         terminal.shows(r"(?s)(  ready.*){3}")

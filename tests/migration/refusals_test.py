@@ -20,7 +20,7 @@ def checks_first(site, zookeeper, client):
     for words, code, text in (([], 2, "needs --from-zookeeper"),
                               (["--from-zookeeper", "/no/such/zoo.cfg"], 2, "cannot open the file"),
                               (["--from-zookeeper", "127.0.0.1:70000"], 2, "70000"),
-                              (["--from-zookeeper", site.connect_string()], 2, "is a Synod server"),
+                              (["--from-zookeeper", site.connect_string()], 2, "is a Synod coordinator"),
                               (["--from-zookeeper", source, "--observer-id", 2], 2, "could be a server's id"),
                               (["--from-zookeeper", source, "--observer-id", 300], 2, "has a server.300")):
         says(migrate(site, *words, code=code), text)

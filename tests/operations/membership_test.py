@@ -101,10 +101,10 @@ def an_interrupted_command_resumes_and_several_can_run_at_once(site):
                            four.line()], stderr=subprocess.PIPE, text=True) as command:
         waiting = command.stderr.readline()
         command.send_signal(signal.SIGINT)
-        check("waiting for server 4" in waiting and "run the command again" in command.stderr.read(), waiting)
+        check("waiting for coordinator 4" in waiting and "run the command again" in command.stderr.read(), waiting)
     equal(command.returncode, 130)
     says(add(site, [four], "--no-wait"), "Server 4 is pending")
-    says(change(site, "add", four.line(), "--wait", "300ms", code=1), "server 4 is still pending")
+    says(change(site, "add", four.line(), "--wait", "300ms", code=1), "coordinator 4 is still pending")
     says(site.synod("ensemble", "status"), "pending or catching up: 1")
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda server: add(site, [server]), start_new(site, [4, 5, 6], servers)))
@@ -114,7 +114,7 @@ def an_interrupted_command_resumes_and_several_can_run_at_once(site):
 def the_advice_after_a_mistyped_replacement_restores_the_ensemble(site):
     servers = site.start_ensemble()
     failed = change(site, "replace", 3, 4, address(site.coordinator(4)), "--wait", "300ms", code=1)
-    says(failed, "Server 3 was removed")
+    says(failed, "Coordinator 3 was removed")
     for command in re.findall("`synod ensemble ([^`]*)`", failed.stderr.split("To undo")[1]):
         change(site, *shlex.split(command))
     expect_states(site, voters(1, 2, 3))
