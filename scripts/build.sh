@@ -40,7 +40,7 @@ elif (($# == 0)) || ! ninja -C "$build" -t query "$@" >/dev/null 2>&1; then
   scripts/packages.sh core
   configure ON
 fi
-# For the test runner's estimate of a cold run.
-export CCACHE_PREFIX=$root/scripts/testing/time_compiler.sh SYNOD_COMPILE_TIMES=${XDG_CACHE_HOME:-$HOME/.cache}/synod/compile-times/$kind
+# For the test runner's estimate of a cold run. It is found on PATH, because ccache would split the checkout's path at spaces.
+export PATH=$PATH:$root/scripts/testing CCACHE_PREFIX=time_compiler.sh SYNOD_COMPILE_TIMES=${XDG_CACHE_HOME:-$HOME/.cache}/synod/compile-times/$kind
 jobs=$(scripts/requirements.sh jobs)
 NINJA_STATUS=${NINJA_STATUS:-'[%f/%t, %e s] '} exec ninja -C "$build" -j "$jobs" "$@"
