@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <string>
 
 #include "tests/support/places.h"
@@ -21,24 +22,30 @@ std::string Output(const std::string& command, int* status) {
   return out;
 }
 
+std::string Tour(const std::string& page) { return "'" + SourcePath("scripts/tour.sh") + "' '" + page + "'"; }
+
 TEST(Readme, TourWorksAsPrinted) {
   setenv("SYNOD_BIN_DIR", BinaryDirectory().c_str(), 1);
   int status = 0;
   for (const char* page : {"docs/tutorial.md", "README.md"}) {
-    const std::string out = Output(SourcePath("scripts/tour.sh") + " " + SourcePath(page), &status);
+    const std::string out = Output(Tour(SourcePath(page)), &status);
     EXPECT_EQ(status, 0) << out;
   }
 }
 
 TEST(Readme, TourFailsWhenSomethingElseIsPrinted) {
   setenv("SYNOD_BIN_DIR", BinaryDirectory().c_str(), 1);
-  const std::string readme = ::testing::TempDir() + "/other.md";
+  // A tour that fails keeps its cluster's data in TMPDIR.
+  std::string scratch = ::testing::TempDir() + "/synod-tour-test-XXXXXX";
+  ASSERT_NE(mkdtemp(scratch.data()), nullptr);
+  const std::string readme = scratch + "/other.md";
   FILE* file = fopen(readme.c_str(), "w");
   ASSERT_NE(file, nullptr);
   fputs("## A tour\n\n```console\n$ echo a\na\n$ echo b\nnot b\n$ echo c\nc\n$ echo d\nd\n$ echo e\ne\n```\n", file);
   fclose(file);
   int status = 0;
-  const std::string out = Output(SourcePath("scripts/tour.sh") + " " + readme, &status);
+  const std::string out = Output("TMPDIR='" + scratch + "' " + Tour(readme), &status);
+  std::filesystem::remove_all(scratch);
   EXPECT_NE(status, 0) << out;
   EXPECT_NE(out.find("not b"), std::string::npos) << out;
 }
