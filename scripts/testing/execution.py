@@ -6,19 +6,17 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from pathlib import Path
 
+from testing import temporary
 from testing.history import Cost
 from testing.results import TAIL, Tally, count_gtest, count_script
 from testing.suites import ROOT, Lane, Suite
 
 SUPERVISE = [sys.executable, "-B", str(ROOT / "tests/support/supervise.py")]
 OWN_NETWORK = str(ROOT / "tests/support/own_network.sh")
-TMPFS = "/dev/shm"
-TMPFS_FREE_BYTES = 8 << 30
 SERVER_CORES = "8"  # on every machine, so servers run with four threads in a pool
 
 
@@ -32,8 +30,8 @@ def run(suite: Suite, yields_until: threading.Event | None = None) -> tuple[Tall
     """With `yields_until` it runs at low priority, and its timeout starts when that is set."""
     started = time.monotonic()
     script = "script" in suite.labels
-    in_memory = script and "disk" not in suite.labels and _tmpfs_is_usable()
-    with tempfile.TemporaryDirectory(dir=TMPFS if in_memory else None, ignore_cleanup_errors=True) as scratch:
+    in_memory = script and "disk" not in suite.labels and temporary.tmpfs_is_usable()
+    with temporary.directory(in_memory) as scratch:
         report = Path(scratch, "report.json")
         command = suite.command + ([] if script else [f"--gtest_output=json:{report}"])
         if suite.lane is not Lane.COMPUTE and has_own_networks():
@@ -65,11 +63,6 @@ def _keep(scratch: Path, destination: Path) -> None:
     shutil.rmtree(destination, ignore_errors=True)
     with contextlib.suppress(shutil.Error):  # sockets and the like are left out
         shutil.copytree(scratch, destination, symlinks=True)
-
-
-def _tmpfs_is_usable() -> bool:
-    return (os.access(TMPFS, os.W_OK) and not os.statvfs(TMPFS).f_flag & os.ST_NOEXEC
-            and shutil.disk_usage(TMPFS).free >= TMPFS_FREE_BYTES)
 
 
 def _bin_directory(suite: Suite) -> Path:

@@ -10,7 +10,7 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 
-from testing import estimate, execution, history, inputs
+from testing import estimate, execution, history, inputs, temporary
 from testing.progress import Progress
 from testing.results import Tally
 from testing.suites import ROOT, Lane, Suite, discover
@@ -52,6 +52,7 @@ class Schedule:
         for step in failed_steps:
             self._summary.add(step, Tally(failed=[(step, "it failed before the suites; its output is above")]), "")
         history.forget_old_passes()
+        temporary.delete_abandoned()
         with self._progress.reporting(self._options.progress_seconds, self._count):
             self._build_and_run(trees)
         if self._options.others_by:

@@ -95,6 +95,23 @@ def suites_without_the_label_are_counted(tree):
                                      "2 more suites were left out; `test.sh --full` runs them", "1 passed, 0 failed, 0 skipped"])
 
 
+def only_a_killed_runners_directory_is_deleted(tree):
+    register(tree, 'echo "${ASAN_OPTIONS##*log_path=}" >new; mv new report; exec sleep 600')
+    with subprocess.Popen([*RUNNER, tree], stdout=subprocess.DEVNULL) as runner:
+        try:
+            eventually((tree / "report").exists, "the suite runs")
+            scratch = Path((tree / "report").read_text().strip()).parent
+            os.utime(scratch, (0, 0))
+            (tree / "other").mkdir()
+            register(tree / "other", PASSES)
+            run(tree / "other")
+            check(scratch.exists(), "the directory of a running suite was deleted")
+        finally:
+            runner.kill()
+    run(tree / "other")
+    check(not scratch.exists(), f"{scratch} is left")
+
+
 def long_suite_shows_progress(tree):
     """The suite ends only after the runner has named it as running, in a pipe."""
     register(tree, f"until test -e seen; do sleep 0.01; done; {PASSES}", "LABELS script TIMEOUT 60")
@@ -173,6 +190,7 @@ def main():
                                                  earlier_step_fails_the_run, long_suite_shows_progress, low_limit_is_named_at_once,
                                                  finished_suite_leaves_nothing, suite_that_hangs_leaves_nothing,
                                                  suite_under_nohup_gets_its_signals, suites_without_the_label_are_counted,
+                                                 only_a_killed_runners_directory_is_deleted,
                                                  summary_says_why_a_test_failed, test_killed_by_hand_leaves_no_server)]
     tests += [(f"runner killed by {number.name}", killed_runner_leaves_nothing, number) for number in (signal.SIGKILL, signal.SIGINT)]
     report = Report()
