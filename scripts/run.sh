@@ -38,7 +38,7 @@ cat <<TEXT
 
 Try next:
   export PATH=$root/build/release/bin:\$PATH SYNOD_SERVERS=$servers
-  synod ensemble status              # the servers and their roles
+  synod ensemble status              # the coordinators and their roles
   synod create /greeting hello       # create a znode
   synod get /greeting
   synod                              # an interactive shell
