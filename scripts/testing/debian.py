@@ -11,15 +11,18 @@ def installed() -> list[str]:
 
 
 def needed_by(groups: tuple[str, ...]) -> list[str]:
-    """The packages of these groups of scripts/packages.sh, and what they depend on. Of alternatives, the first installed one counts."""
+    """The packages of these groups of scripts/packages.sh, and what they depend on.
+
+    A dependency with alternatives is not followed, because it leads elsewhere once an unrelated package has installed another of them.
+    """
     rows = (line.split("\t") for line in _query("--showformat=${Package}\t${Version}\t${Pre-Depends},${Depends}\n"))
     packages = {name: (version, dependencies) for name, version, dependencies in rows if version}
     found: dict[str, str] = {}
     pending = _output([str(ROOT / "scripts/packages.sh"), "--list", *groups])
     while pending:
-        alternatives = re.findall(r"(?:^|\|)\s*([^\s:(]+)", pending.pop())
-        name = next((name for name in alternatives if name in packages), None)
-        if name is not None and name not in found:
+        dependency = pending.pop().strip()
+        name = re.split(r"[ :]", dependency)[0]
+        if "|" not in dependency and name in packages and name not in found:
             found[name], dependencies = packages[name]
             pending += dependencies.split(",")
     return sorted(f"{name}\t{version}" for name, version in found.items())

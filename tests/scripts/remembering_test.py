@@ -127,7 +127,7 @@ def test_another_toolchain_package_or_setting_reruns_all(project):
 
 def test_a_suite_of_the_short_run_depends_only_on_its_own_packages(tmp_path):
     project = Project(tmp_path / "first", "-DCOORDINATOR_LABELS=smoke")
-    packages = "kcat\t1\t,absent (>= 1) | libfirst:any | libsecond\nlibfirst\t1\tlibdeep,kcat\nlibdeep\t1\t,\n"
+    packages = "kcat\t1\t,libsecond | libfirst, libfirst:any (>= 1)\nlibfirst\t1\tlibdeep,kcat\nlibdeep\t1\t,\n"
     for old, new, want in [
         ("", "", BOTH),
         ("libdeep\t1", "maven\t1\t,\nlibsecond\t1\t,\nlibdeep\t1", {"broker"}),
