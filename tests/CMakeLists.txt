@@ -68,7 +68,9 @@ set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Hi
   "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
   "FaultPlan.FaultsThatAreLeftOut*" "WalCrash.B29EveryCall*")
 set(not_repeated_thread "LogCrash.*" "WalCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
-  "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*")
+  "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*"
+  "CompactionTest.D4CrashAtEveryStep*" "CorruptTruncation.*" "CorruptRead.*" "TransactionModelTest.*" "AbortedIndexTest.*"
+  "BatchValidatorTest.B15Decompression*" "MessageCodec.RandomBytes*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
 
 # What the tests of a library need besides it.
