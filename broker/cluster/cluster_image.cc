@@ -10,6 +10,7 @@
 #include "broker/cluster/disk_report.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
+#include "broker/cluster/losses.h"
 #include "broker/cluster/maps.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
@@ -63,6 +64,7 @@ struct ClusterImage::Parts {
   ImageHistory history;
   AclImage acls;
   LinkImage links;
+  LossList losses;
   std::map<std::string, int64_t> topic_czxids;
 
   // Takes in one znode. nullopt and an error become the same: there is none.
@@ -296,6 +298,9 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       if (const absl::Status read = links.Take(change, path, names, delta); !read.ok())
         problems[change.path] = std::string(read.message());
       break;
+    case Kind::kLoss:
+      delta->losses = true;
+      return losses.Take(path.name, change);
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
@@ -437,6 +442,7 @@ const Config& ClusterImage::broker_config(const std::string& entity) const {
 const std::map<std::string, Config>& ClusterImage::client_configs() const { return parts_->client_configs; }
 const access::AclTable& ClusterImage::acls() const { return parts_->acls.table(); }
 const LinkImage& ClusterImage::links() const { return parts_->links; }
+const LossList& ClusterImage::losses() const { return parts_->losses; }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
 const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }

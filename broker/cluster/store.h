@@ -27,7 +27,8 @@ struct Write {
   std::string data;
   int32_t version = -1;  // expected data version of kSet, kDelete and kCheck; -1: any
   bool ephemeral = false;
-  bool make_parents = false;  // kCreate, kPut: missing parents are created in the same transaction
+  bool make_parents = false;   // kCreate, kPut: missing parents are created in the same transaction
+  bool keep_existing = false;  // kPut: a znode that is there stays as it is
 
   static Write Create(std::string path, std::string data) { return {Kind::kCreate, std::move(path), std::move(data)}; }
   static Write Put(std::string path, std::string data) { return {Kind::kPut, std::move(path), std::move(data)}; }

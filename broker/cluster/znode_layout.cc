@@ -100,6 +100,8 @@ std::string QuarantineReportPath(BrokerId broker, const TopicId& id) {
   return absl::StrCat(Sv(kQuarantinePath), "/", broker.value(), "/", id.ToString());
 }
 
+std::string LossPath(std::string_view id) { return absl::StrCat(Sv(kLossesPath), "/", Sv(id)); }
+
 std::string GroupPath(std::string_view group) { return absl::StrCat(Sv(kGroupsPath), "/", EscapeName(group)); }
 
 std::string GroupStatePath(std::string_view group) { return GroupPath(group) + "/state"; }
@@ -176,6 +178,7 @@ ImagePath ParseImagePath(std::string_view path) {
   if (below("synod", "group_slots")) return Numbered(Kind::kGroupSlot, parts[2]);
   if (below("synod", "known_brokers")) return Numbered(Kind::kKnownBroker, parts[2]);
   if (below("synod", "maintenance")) return Numbered(Kind::kMaintenance, parts[2]);
+  if (below("synod", "losses")) return Named(Kind::kLoss, parts[2]);
   if (below("synod", "links")) return Named(Kind::kLink, parts[2]);
   if (below("synod", "linked_topics")) return Named(Kind::kLinkedTopic, parts[2]);
   if (below("synod", "deleted_topics")) return Named(Kind::kTombstone, parts[2]);

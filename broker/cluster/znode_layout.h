@@ -26,6 +26,7 @@ inline constexpr std::string_view kFeaturesPath = "/synod/features";
 inline constexpr std::string_view kTombstonesPath = "/synod/deleted_topics";
 inline constexpr std::string_view kRecoveryStatusesPath = "/synod/recovery";
 inline constexpr std::string_view kQuarantinePath = "/synod/quarantine";
+inline constexpr std::string_view kLossesPath = "/synod/losses";
 inline constexpr std::string_view kEpochFloorPath = "/synod/epoch_floor";
 inline constexpr std::string_view kLinksPath = "/synod/links";
 inline constexpr std::string_view kLinkedTopicsPath = "/synod/linked_topics";
@@ -47,6 +48,7 @@ std::string TombstonePath(const TopicId& id);                     // /synod/dele
 std::string RecoveryReportPath(BrokerId broker, std::string_view topic);  // /synod/reports/1/T
 std::string RecoveryStatusPath(std::string_view topic);                   // /synod/recovery/T
 std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /synod/quarantine/1/TOPIC_ID
+std::string LossPath(std::string_view id);                                // /synod/losses/ID
 
 // ---- not in the image ----
 inline constexpr std::string_view kProducerIdBlockPath = "/latest_producer_id_block";
@@ -93,6 +95,7 @@ struct ImagePath {
     kTombstone,        // name: the topic id
     kRecoveryReport,   // number: the broker; name
     kRecoveryStatus,   // name
+    kLoss,             // name
     kQuarantineReport  // number: the broker; name: the topic id
   };
   Kind kind = Kind::kOther;

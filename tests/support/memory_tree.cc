@@ -107,7 +107,7 @@ const char* MemoryTree::Apply(const Write& write, int64_t session, int64_t now_m
       return there ? "there already" : Create(write, session, now_ms);
     case Kind::kPut:
       if (!there) return Create(write, session, now_ms);
-      Store(write.path, write.data, node->second.owner, now_ms);
+      if (!write.keep_existing) Store(write.path, write.data, node->second.owner, now_ms);
       return nullptr;
     case Kind::kSet:
       if (!there) return "no such node";
