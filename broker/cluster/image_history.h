@@ -1,9 +1,10 @@
 // The part of the cluster image that tells whether the ensemble has lost history, and what brokers report then (K11).
 //
-// A history is named by the mzxid of /cluster/id. Brokers write that znode once, so its mzxid changes only when a
-// restore or recovery counts as a write to every znode (K7), or when an import creates it again.
+// A history is named by the mzxid of /cluster/id. It changes when a restore or recovery counts as a write to every
+// znode (K7), when an import creates the znode again, and when a broker finds that the ensemble was rolled back (K15).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -14,16 +15,18 @@ namespace synod::broker::cluster {
 
 // Loop thread only. ClusterImage fills it.
 struct ImageHistory {
+  static constexpr int64_t kZxidsPerSecond = 4'096'000;  // of the clock floor (K5)
+
   int64_t id = 0;                                  // 0: /cluster/id was never seen
+  int64_t floor = 0;                               // stands in for the zxid jump that a rollback lacks; 0: none
   std::map<std::string, RecoveryReports> reports;  // by topic
   std::map<std::string, RecoveryStatus> statuses;  // by topic
 
-  // Where 32-bit epochs and generations resume (K13). After the zxid jump of K5 it is the time of the jump, in seconds
-  // since 2025; without one it is about 0.
+  // Where 32-bit epochs and generations resume (K13). It is the time of the last zxid jump (K5) or rollback, in seconds
+  // since 2025; without either it is about 0.
   int32_t CounterFloor() const {
-    constexpr int64_t kZxidsPerSecond = 4'096'000;
     constexpr int64_t kHighest = int64_t{1} << 30;
-    return static_cast<int32_t>(id / kZxidsPerSecond < kHighest ? id / kZxidsPerSecond : kHighest);
+    return static_cast<int32_t>(std::min(std::max(id, floor) / kZxidsPerSecond, kHighest));
   }
 
   // Null: there is none.

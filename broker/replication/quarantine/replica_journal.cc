@@ -1,6 +1,7 @@
 #include "broker/replication/quarantine/replica_journal.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 
 #include "absl/strings/numbers.h"
@@ -21,14 +22,24 @@ namespace {
 constexpr absl::Duration kJournalRetry = absl::Milliseconds(200);
 constexpr uint64_t kJournalMinSpare = 16 << 10;  // bytes
 constexpr size_t kJournalMinLines = 1000;        // before the file is compacted
+constexpr int32_t kMarkPartition = -1;           // with the zero topic id, the key of the history mark
 
 // With a line break at each end, so that a torn line never runs into its neighbours.
-std::string JournalLine(const ReplicaJournal::Key& key, const cluster::JournalEntry& entry) {
-  const std::string text = absl::StrCat(key.first.ToString(), " ", key.second, " ", cluster::EncodeJournalEntry(entry));
+std::string JournalLine(const ReplicaJournal::Key& key, const std::string& entry) {
+  const std::string text = absl::StrCat(key.first.ToString(), " ", key.second, " ", entry);
   return absl::StrFormat("\n%08x %s\n", Crc32c(text), text);
 }
 
-bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster::JournalEntry* entry) {
+std::string JournalLine(const ReplicaJournal::Key& key, const cluster::JournalEntry& entry) {
+  return JournalLine(key, cluster::EncodeJournalEntry(entry));
+}
+
+std::string MarkLine(const cluster::HistoryMark& mark) {
+  return JournalLine({TopicId(), kMarkPartition}, cluster::EncodeHistoryMark(mark));
+}
+
+bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster::JournalEntry* entry,
+                      std::optional<cluster::HistoryMark>* mark) {
   const std::vector<std::string> fields = absl::StrSplit(line, ' ');
   if (fields.size() != 4 || !TopicId::Parse(fields[1], &key->first) || !absl::SimpleAtoi(fields[2], &key->second))
     return false;
@@ -37,6 +48,7 @@ bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster:
   absl::StatusOr<cluster::JournalEntry> decoded = cluster::DecodeJournalEntry(fields[3]);
   if (!decoded.ok()) return false;
   *entry = *std::move(decoded);
+  if (key->second == kMarkPartition) *mark = cluster::DecodeHistoryMark(fields[3]);
   return true;
 }
 
@@ -121,8 +133,11 @@ absl::Status ReplicaJournal::Load() {
     ++lines_;
     Key key;
     cluster::JournalEntry entry;
-    if (!ParseJournalLine(line, &key, &entry)) {
+    std::optional<cluster::HistoryMark> mark;
+    if (!ParseJournalLine(line, &key, &entry, &mark)) {
       ++damaged;
+    } else if (key.second == kMarkPartition) {
+      if (mark.has_value() && mark->number > mark_.number) mark_ = *mark;
     } else if (entry.epoch >= Latest(key).epoch) {
       slots_[key].latest = std::move(entry);
     }
@@ -136,6 +151,7 @@ void ReplicaJournal::Merge(const ReplicaJournal& other) {
   const auto age = [](const cluster::JournalEntry& entry) {
     return std::pair(entry.epoch, entry.witnesses.size() + entry.in_sync.size());
   };
+  if (other.mark_.number > mark_.number) NoteMark(other.mark_, on_mark_synced_);
   for (const auto& [key, slot] : other.slots_) {
     if (age(slot.latest) <= age(Latest(key))) continue;
     slots_[key].latest = slot.latest;
@@ -188,6 +204,13 @@ void ReplicaJournal::ForgetDeleted(const cluster::ClusterImage& image) {
   }
 }
 
+void ReplicaJournal::NoteMark(const cluster::HistoryMark& mark,
+                              std::function<void(const cluster::HistoryMark&)> on_synced) {
+  mark_ = mark;
+  on_mark_synced_ = std::move(on_synced);
+  FlushAfter(absl::ZeroDuration());
+}
+
 void ReplicaJournal::FlushAfter(absl::Duration delay) {
   if (!std::exchange(flushing_, true)) parts_.loop->PostAfter(delay, scope_.Bind([this] { Flush(); }));
 }
@@ -201,9 +224,14 @@ void ReplicaJournal::Flush() {
     lines += JournalLine(key, batch.back().second);
   }
   lines_ += batch.size();
+  if (mark_ != synced_mark_) {
+    lines += MarkLine(mark_);
+    ++lines_;
+  }
   std::string all;
   if (lines_ > kJournalMinLines + 8 * slots_.size()) {
     for (const auto& [key, slot] : slots_) all += JournalLine(key, slot.latest);
+    if (mark_.number > 0) all += MarkLine(mark_);
     lines_ = slots_.size();
   }
   // Enough for about four more entries of every partition.
@@ -215,10 +243,12 @@ void ReplicaJournal::Flush() {
         }
         return file->Append(lines, spare);
       },
-      scope_.Bind([this, batch = std::move(batch)](const absl::Status& status) { OnFlushed(batch, status); }));
+      scope_.Bind([this, batch = std::move(batch), mark = mark_](const absl::Status& status) {
+        OnFlushed(batch, mark, status);
+      }));
 }
 
-void ReplicaJournal::OnFlushed(const Batch& batch, const absl::Status& status) {
+void ReplicaJournal::OnFlushed(const Batch& batch, const cluster::HistoryMark& mark, const absl::Status& status) {
   if (!status.ok() && !log::IsShortage(status)) return parts_.on_fatal(status);
   flushing_ = false;
   if (!status.ok()) {
@@ -235,7 +265,8 @@ void ReplicaJournal::OnFlushed(const Batch& batch, const absl::Status& status) {
     if (slot->second.synced == slot->second.latest) unsynced_.erase(key);
     parts_.on_synced(key);
   }
-  if (!unsynced_.empty()) FlushAfter(absl::ZeroDuration());
+  if (std::exchange(synced_mark_, mark) != mark && on_mark_synced_ != nullptr) on_mark_synced_(mark);
+  if (!unsynced_.empty() || mark_ != synced_mark_) FlushAfter(absl::ZeroDuration());
 }
 
 }  // namespace synod::broker::replication
