@@ -45,7 +45,7 @@ class Planner {
       case Write::Kind::kCreate:
         return Add(Operation::Create(std::move(path), std::move(write.data), std::move(options)));
       case Write::Kind::kPut:
-        options.on_existing = OnExisting::kSet;
+        options.on_existing = write.keep_existing ? OnExisting::kKeep : OnExisting::kSet;
         return Add(Operation::Create(std::move(path), std::move(write.data), std::move(options)));
       case Write::Kind::kSet:
         return Add(Operation::Set(std::move(path), std::move(write.data), write.version));
