@@ -2,6 +2,7 @@
 // simulated Synod ensemble with the client library's own session (synod_below.h).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -54,6 +55,10 @@ class EnsembleBelow {
   // ---- faults of the ensemble itself ----
   virtual void Disturb(Random* random) = 0;
   virtual void Heal() = 0;
+  // The number of coordinators that SetPowered knows.
+  virtual size_t servers() const { return 0; }
+  // Crashes a coordinator and keeps it down, also through Heal, or starts it again.
+  virtual void SetPowered(size_t, bool) {}
   // While it is full, it refuses to let the znodes of transactions grow (L11). False: it does not have this fault.
   virtual bool SetFullForTransactions(bool) { return false; }
   // Something broke that must hold whatever the brokers do; empty: nothing.

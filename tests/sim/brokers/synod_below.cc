@@ -128,7 +128,21 @@ void SynodBelow::Crash(SimServer& server) {
   for (SynodSession* session : sessions) session->Broken(incarnation);
   server.SetPaused(false);
   server.Crash();
-  world_->At(absl::Milliseconds(random_.Between(50, 2500)), [&server] { server.Start(); });
+  world_->At(absl::Milliseconds(random_.Between(50, 2500)), [this, &server] { Start(server); });
+}
+
+void SynodBelow::Start(SimServer& server) {
+  if (!powered_off_.contains(server.id())) server.Start();
+}
+
+void SynodBelow::SetPowered(size_t index, bool on) {
+  SimServer& server = *servers_[index];
+  if (on) {
+    powered_off_.erase(server.id());
+    return server.Start();
+  }
+  powered_off_.insert(server.id());
+  Crash(server);
 }
 
 void SynodBelow::Disturb(Random* random) {
@@ -162,7 +176,7 @@ void SynodBelow::Heal() {
   network_.HealAll();
   for (const auto& server : servers_) {
     server->SetPaused(false);
-    server->Start();
+    Start(*server);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +31,8 @@ class SynodBelow final : public EnsembleBelow {
   std::optional<broker::cluster::Value> Get(const std::string& path) const override;
   void Disturb(Random* random) override;
   void Heal() override;
+  size_t servers() const override { return servers_.size(); }
+  void SetPowered(size_t index, bool on) override;
   std::string Violation() const override;
   void AddCounts(RunCounts* counts) const override;
 
@@ -50,6 +53,7 @@ class SynodBelow final : public EnsembleBelow {
   void See(ServerId server, const std::vector<tree::Event>& events);
   SimServer* Leader();
   void Crash(SimServer& server);
+  void Start(SimServer& server);
 
   World* const world_;
   Random random_;
@@ -59,6 +63,7 @@ class SynodBelow final : public EnsembleBelow {
   EventTruth truth_;
   std::vector<std::string> addresses_;
   std::vector<std::unique_ptr<SimServer>> servers_;
+  std::set<ServerId> powered_off_;
   std::vector<SynodSession*> sessions_;
   std::vector<Observer> observers_;
   std::map<std::string, broker::cluster::Value> tree_;  // as of the last transaction
