@@ -22,6 +22,7 @@ using client::ReadStrength;
 constexpr absl::Duration kRefusedPause = absl::Seconds(1);
 constexpr absl::Duration kTlsErrorInterval = absl::Seconds(1);
 constexpr absl::Duration kCalmCheckInterval = absl::Seconds(1);
+constexpr absl::Duration kProbeInterval = absl::Milliseconds(250);
 constexpr int kGraceGrowth = 5;
 constexpr uint32_t kPage = 10'000;  // names, or about 1 MB
 
@@ -141,14 +142,19 @@ void Ensemble::WatchTlsErrors(std::string logged) {
 
 // ---- the session ----
 
-absl::Status Ensemble::Connect() {
+client::ClientOptions Ensemble::ClientSettings() const {
   client::ClientOptions options;
   options.servers = options_.servers;
   options.session_timeout = options_.session_timeout;
-  options.disconnect_grace = grace_;
   options.seed = options_.seed;
   options.credentials = options_.credentials;
   options.tls_context = options_.tls;
+  return options;
+}
+
+absl::Status Ensemble::Connect() {
+  client::ClientOptions options = ClientSettings();
+  options.disconnect_grace = grace_;
   options.on_session = [this, loop = loop_, generation = ++generation_,
                         token = scope_.token()](client::SessionState state) {
     loop->Post([this, generation, token, state] {
@@ -242,6 +248,8 @@ void Ensemble::Tell(SessionState state) {
   // While the ensemble refuses this broker, a session is lost and replaced every second. OnRefused has logged why.
   if (refusal_.ok()) LogSessionState(state);
   state_ = state;
+  if (state != SessionState::kLost) unserved_since_.reset();
+  if (state != SessionState::kConnected) ProbeSoon();
   if (on_session_ != nullptr) on_session_(state);
 }
 
@@ -251,7 +259,64 @@ void Ensemble::Close(Task done) {
       OnLoop<client::Result<int64_t>>([done = std::move(done)](const client::Result<int64_t>&) mutable { done(); }));
 }
 
+// ---- probing for a rollback ----
+
+void Ensemble::ProbeAfterBreaks(std::vector<std::string> paths, absl::AnyInvocable<Check()> new_check) {
+  probe_paths_ = std::move(paths);
+  new_check_ = std::move(new_check);
+}
+
+void Ensemble::ProbeSoon() {
+  probe_owed_ = true;
+  if (new_check_ == nullptr || closing_ || std::exchange(probing_, true)) return;
+  loop_->PostAfter(kProbeInterval, scope_.Bind([this] { Probe(); }));
+}
+
+void Ensemble::Probe() {
+  if (closing_) return;
+  if (!refusal_.ok() && state_ != SessionState::kConnected) return OnProbed(/*intact=*/false);
+  probe_owed_ = false;
+  if (prober_ == nullptr) {
+    client::ClientOptions options = ClientSettings();
+    options.session = false;
+    absl::StatusOr<std::unique_ptr<client::Client>> created = client::Client::Create(std::move(options));
+    if (!created.ok()) {
+      probe_owed_ = true;
+      return OnProbed(/*intact=*/false);
+    }
+    prober_ = *std::move(created);
+  }
+  ReadMany(prober_.get(), Gets(probe_paths_), ReadStrength::kLinearizable,
+           OnLoop<client::Result<ManyResults>>([this, check = new_check_()](client::Result<ManyResults> read) mutable {
+             probe_owed_ = probe_owed_ || !read.ok();
+             if (!read.ok()) return OnProbed(/*intact=*/false);
+             prober_.reset();
+             const int64_t zxid = read->zxid;
+             OnProbed(check(ValuesOf(std::move(read)), zxid));
+           }));
+}
+
+void Ensemble::OnProbed(bool intact) {
+  probing_ = false;
+  if (probe_owed_ || state_ != SessionState::kConnected) ProbeSoon();
+  if (!intact || closing_ || state_ != SessionState::kLost) return unserved_since_.reset();
+  // Only the client knows the highest zxid that it saw, which may be a little above all that the check knows.
+  const absl::Duration now = client::MonotonicNow();
+  if (!unserved_since_.has_value()) unserved_since_ = now;
+  if (now - *unserved_since_ < options_.session_timeout) return;
+  SLOG_WARN("the ensemble serves new clients, but has not resumed this broker's session; giving it up");
+  Renew();
+  Tell(SessionState::kExpired);
+}
+
 // ---- the store ----
+
+std::vector<client::ReadOperation> Ensemble::Gets(const std::vector<std::string>& paths) const {
+  std::vector<client::ReadOperation> operations;
+  operations.reserve(paths.size());
+  for (const std::string& path : paths) operations.push_back(client::ReadOperation::Get(chroot_.Add(path)));
+  return operations;
+}
 
 void Ensemble::Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<void(cluster::WriteOutcome)> done) {
   const size_t count = writes.size();
@@ -268,11 +333,8 @@ void Ensemble::Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<voi
 }
 
 void Ensemble::Read(std::vector<std::string> paths, absl::AnyInvocable<void(Values)> done) {
-  std::vector<client::ReadOperation> operations;
-  operations.reserve(paths.size());
-  for (const std::string& path : paths) operations.push_back(client::ReadOperation::Get(chroot_.Add(path)));
   ReadMany(
-      client_.get(), std::move(operations), ReadStrength::kLinearizable,
+      client_.get(), Gets(paths), ReadStrength::kLinearizable,
       [answer = OnLoop<Values>(std::move(done)), check = RefusalCheck()](client::Result<ManyResults> read) mutable {
         check(read.ok() ? FirstDenial(read->results) : read.error());
         answer(ValuesOf(std::move(read)));

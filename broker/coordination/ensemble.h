@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -67,6 +68,12 @@ class Ensemble final : public cluster::Store {
   // done; there is no other session. `done` may come late if no server can be reached.
   void Close(Task done);
 
+  // After each break of the session's connection, a client that has seen no zxid reads `paths`, linearizably (K15).
+  // `new_check` is called before each read, and its result with the values and their zxid. That returns whether the
+  // ensemble is this broker's, with its history; then a session that it still does not serve is replaced.
+  using Check = absl::AnyInvocable<bool(const Values& values, int64_t zxid)>;
+  void ProbeAfterBreaks(std::vector<std::string> paths, absl::AnyInvocable<Check()> new_check);
+
   SessionState state() const { return state_; }
   absl::Duration disconnect_grace() const { return grace_; }
   // PermissionDenied, with what to do, if the ensemble refused this broker or one of its calls since the session was
@@ -79,13 +86,18 @@ class Ensemble final : public cluster::Store {
   Ensemble(EnsembleOptions options, Executor* loop, OnSession on_session);
   // Another client, with another session.
   absl::Status Connect();
+  client::ClientOptions ClientSettings() const;
   void Renew();
+  void ProbeSoon();
+  void Probe();
+  void OnProbed(bool intact);
   void LengthenGrace();
   void RestoreGraceWhenCalm();
   void MakeChroot();
   void WarnUnlessChrootExists(const client::Error& error);
   // Logs each new reason why TLS with a server fails. `logged` is the last one.
   void WatchTlsErrors(std::string logged);
+  std::vector<client::ReadOperation> Gets(const std::vector<std::string>& paths) const;
   void OnState(uint64_t generation, client::SessionState state);
   void Tell(SessionState state);
   void OnRefused(const std::string& reason);
@@ -106,8 +118,14 @@ class Ensemble final : public cluster::Store {
   bool closing_ = false;
   bool chroot_made_ = false;
   uint64_t generation_ = 0;  // counts clients
+  std::vector<std::string> probe_paths_;
+  absl::AnyInvocable<Check()> new_check_;
+  bool probing_ = false;
+  bool probe_owed_ = false;                       // the connection broke after the last probe began
+  std::optional<absl::Duration> unserved_since_;  // MonotonicNow; probes have succeeded since, but the session is lost
   TaskScope scope_;
   std::unique_ptr<client::Client> client_;
+  std::unique_ptr<client::Client> prober_;  // until it has an answer, and with it a zxid
 };
 
 }  // namespace synod::broker::coordination

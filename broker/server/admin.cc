@@ -70,4 +70,15 @@ http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<
   return routes;
 }
 
+void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& listeners, node::Figures* figures) {
+  figures->connections = static_cast<int32_t>(listeners.open_connections());
+  figures->connections_opened = listeners.accepted_connections();
+  figures->connections_unauthenticated = listeners.unauthenticated_connections();
+  figures->connections_refused = listeners.refused_connections();
+  for (const Listener& listener : config.listeners)
+    figures->listeners.push_back({listener.name, listener.protocol, listeners.open_connections(listener.name)});
+  for (const auto& [key, count] : listeners.logins())
+    figures->logins.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), count});
+}
+
 }  // namespace synod::broker::server

@@ -13,8 +13,10 @@
 #include <string>
 #include <vector>
 
+#include "broker/frontdoor/listener.h"
 #include "broker/node/figures.h"
 #include "broker/server/audit_log.h"
+#include "broker/server/config.h"
 #include "coordinator/runtime/http/server.h"
 #include "coordinator/tls/reloader.h"
 
@@ -30,6 +32,8 @@ struct FiguresSource {
   AuditLog* audit = nullptr;  // null while auditing is off
   const tls::Reloader* tls = nullptr;
 };
+
+void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& listeners, node::Figures* figures);
 
 // `administrators`: the subjects of the certificates that may change something (A13). nullopt: the broker uses no
 // security, so callers on its own machine may.

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
 #include "coordinator/base/host_port.h"
+#include "coordinator/base/log.h"
 #include "coordinator/runtime/process/name_resolver.h"
 
 namespace synod::broker::server {
@@ -103,6 +104,14 @@ std::optional<std::string> ProblemOfAdvertised(const cluster::Endpoint& endpoint
     return absl::StrCat(where, "the service at that address is not a broker", kAdvice);
   if (answer->results[0].error_code == 0) return std::nullopt;
   return absl::StrCat(where, "another broker answers", kAdvice);
+}
+
+void LogProblemsOfAdvertised(const std::vector<cluster::Endpoint>& endpoints, BrokerId broker) {
+  constexpr absl::Duration kWithin = absl::Seconds(3);
+  for (const cluster::Endpoint& endpoint : endpoints) {
+    if (endpoint.protocol != "PLAINTEXT") continue;
+    if (std::optional<std::string> problem = ProblemOfAdvertised(endpoint, broker, kWithin)) SLOG_ERROR("{}", *problem);
+  }
 }
 
 }  // namespace synod::broker::server

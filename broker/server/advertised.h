@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
@@ -16,5 +17,7 @@ namespace synod::broker::server {
 // thread beside the loop, which must run. The broker's own image must show it already.
 std::optional<std::string> ProblemOfAdvertised(const cluster::Endpoint& endpoint, BrokerId broker,
                                                absl::Duration within);
+// Logs the problem of each endpoint that needs no credentials.
+void LogProblemsOfAdvertised(const std::vector<cluster::Endpoint>& endpoints, BrokerId broker);
 
 }  // namespace synod::broker::server

@@ -9,7 +9,7 @@
 #include "broker/server/config.h"
 #include "broker/server/config_check.h"
 #include "broker/server/listener_security.h"
-#include "broker/server/server.h"
+#include "broker/server/restarting_server.h"
 #include "coordinator/base/build_version.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/runtime/program/program.h"
@@ -53,7 +53,7 @@ int Serve(const BrokerConfig& config, const std::string& config_file) {
                                       .config_file = config_file,
                                       .warnings = config.warnings};
   return runtime::Serve(options, [&]() -> absl::StatusOr<runtime::ServerHandle> {
-    SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<Server> server, Server::Start(config));
+    SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<RestartingServer> server, RestartingServer::Start(config));
     return runtime::ServerHandle::Of(std::move(server));
   });
 }

@@ -1,8 +1,6 @@
 #include "broker/server/server.h"
 
 #include <algorithm>
-#include <array>
-#include <cstring>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -20,6 +18,7 @@
 #include "broker/frontdoor/listener.h"
 #include "broker/node/node.h"
 #include "broker/peers/peer_fetches.h"
+#include "broker/replication/quarantine/rollback_guard.h"
 #include "broker/server/admin.h"
 #include "broker/server/advertised.h"
 #include "broker/server/audit_log.h"
@@ -52,26 +51,6 @@ constexpr absl::Duration kAskAgain = absl::Milliseconds(100);
 constexpr absl::Duration kHandOverWithin = absl::Seconds(4);
 constexpr absl::Duration kFarewellWithin = absl::Seconds(1);
 constexpr absl::Duration kTurn = absl::Milliseconds(10);
-constexpr absl::Duration kAdvertisedWithin = absl::Seconds(3);
-
-// 128 random bits, written as Kafka writes ids.
-std::string FreshId() {
-  TopicId id;
-  const std::array<uint64_t, 2> words = {SystemRandom(), SystemRandom()};
-  std::memcpy(id.bytes.data(), words.data(), id.bytes.size());
-  return id.ToString();
-}
-
-void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& listeners, node::Figures* figures) {
-  figures->connections = static_cast<int32_t>(listeners.open_connections());
-  figures->connections_opened = listeners.accepted_connections();
-  figures->connections_unauthenticated = listeners.unauthenticated_connections();
-  figures->connections_refused = listeners.refused_connections();
-  for (const Listener& listener : config.listeners)
-    figures->listeners.push_back({listener.name, listener.protocol, listeners.open_connections(listener.name)});
-  for (const auto& [key, count] : listeners.logins())
-    figures->logins.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), count});
-}
 
 }  // namespace
 
@@ -124,6 +103,7 @@ struct Server::Impl {
 
   // ---- leaving ----
   void Leave();
+  void Restart();
   void Farewell();
   void CloseLogs();
 
@@ -146,6 +126,7 @@ struct Server::Impl {
   std::unique_ptr<AuditLog> audit;  // null while auditing is off
   cluster::ClusterImage image;
   std::unique_ptr<coordination::Ensemble> ensemble;
+  std::unique_ptr<replication::RollbackGuard> rollback_guard;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
   std::unique_ptr<peers::PeerFetches> fetches;
   LinkNetwork sources{&loop, config.link_config_dir, Threads(config.replica_fetchers)};
@@ -159,7 +140,10 @@ struct Server::Impl {
   std::unique_ptr<http::Server> admin;
   bool session_lost = false;
   bool advertised_checked = false;
+  bool verified = false;  // the ensemble has all that this broker knows
+  bool running = false;
   bool leaving = false;
+  bool must_restart = false;
 };
 
 // ---- starting ----
@@ -216,7 +200,7 @@ template <typename Ready>
 bool Server::Impl::Await(absl::Duration within, Ready ready) {
   const absl::Duration deadline = clock.Monotonic() + within;
   while (!ready()) {
-    if (clock.Monotonic() >= deadline) return false;
+    if (must_restart || clock.Monotonic() >= deadline) return false;
     loop.RunOneTurn(kTurn);
   }
   return true;
@@ -289,7 +273,9 @@ void Server::Impl::BuildNode() {
   parts.on_disk_report = [this](const cluster::DiskReport& report) {
     if (registrar != nullptr) registrar->SetDisks(report);
   };
-  guarded_store = std::make_unique<cluster::GuardedStore>(ensemble.get(), &image, &loop);
+  rollback_guard = std::make_unique<replication::RollbackGuard>(
+      replication::RollbackGuard::Parts{options.id, ensemble.get(), &image, &clock, &loop, [this] { Restart(); }});
+  guarded_store = std::make_unique<cluster::GuardedStore>(rollback_guard.get(), &image, &loop);
   parts.store = guarded_store.get();
   parts.image = &image;
   parts.fetches = fetches.get();
@@ -307,6 +293,9 @@ void Server::Impl::BuildNode() {
 absl::Status Server::Impl::FollowCluster() {
   BuildNode();
   SYNOD_RETURN_IF_ERROR(node->Start());
+  rollback_guard->Start(&node->replicas()->directories(), [this] { verified = true; });
+  if (!Await(config.ensemble_within, [&] { return verified; })) return NoEnsemble("did not respond");
+  ensemble->ProbeAfterBreaks(rollback_guard->paths(), [this] { return rollback_guard->NewCheck(); });
   coordination::ImageWatcherOptions how;
   how.servers = config.ensemble;
   how.chroot = config.chroot;
@@ -357,8 +346,8 @@ absl::Status Server::Impl::Register() {
     id_taken = message;
     SLOG_ERROR("{}", message);
   };
-  registrar =
-      std::make_unique<coordination::Registrar>(std::move(how), ensemble.get(), &clock, &loop, std::move(callbacks));
+  registrar = std::make_unique<coordination::Registrar>(std::move(how), rollback_guard.get(), &clock, &loop,
+                                                        std::move(callbacks));
   registrar->Start();
   const bool decided = Await(stranger_wait + config.ensemble_within,
                              [&] { return registrar->registration().has_value() || !id_taken.empty(); });
@@ -371,8 +360,9 @@ absl::Status Server::Impl::Register() {
 // B7. A session that was kept brings its registration back; another session is worth something once this broker is
 // registered by it.
 void Server::Impl::OnSession(SessionState state) {
-  if (leaving) return;
   const bool ends = state == SessionState::kLost || state == SessionState::kExpired;
+  if (ends && rollback_guard != nullptr) rollback_guard->OnSessionLost(state == SessionState::kExpired);
+  if (leaving) return;
   if (ends && !std::exchange(session_lost, true) && node != nullptr) node->OnSessionLost();
   if (registrar == nullptr) return;
   if (state == SessionState::kExpired) registrar->OnSessionEnded();
@@ -389,6 +379,7 @@ void Server::Impl::OnRegistered(const Registration& registration) {
 }
 
 void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
+  rollback_guard->OnImage(delta);
   settings->OnImage(delta);
   node->OnImage(delta);
   if (registrar == nullptr) return;
@@ -398,13 +389,7 @@ void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
 
 void Server::Impl::CheckAdvertised() {
   if (options.authorizer) return;  // it would deny the anonymous request
-  worker.Post([endpoints = endpoints, id = options.id] {
-    for (const cluster::Endpoint& endpoint : endpoints) {
-      if (endpoint.protocol != "PLAINTEXT") continue;  // the check has no credentials
-      if (std::optional<std::string> problem = ProblemOfAdvertised(endpoint, id, kAdvertisedWithin))
-        SLOG_ERROR("{}", *problem);
-    }
-  });
+  worker.Post([endpoints = endpoints, id = options.id] { LogProblemsOfAdvertised(endpoints, id); });
 }
 
 void Server::Impl::KeepAuditOnWorkingDisk() {
@@ -439,7 +424,13 @@ void Server::Impl::Leave() {
   node->WhenReleased(kHandOverWithin, [this] { Farewell(); });
 }
 
+void Server::Impl::Restart() {
+  must_restart = !std::exchange(leaving, true);
+  if (must_restart && running) Farewell();
+}
+
 void Server::Impl::Farewell() {
+  rollback_guard->Stop();
   registrar.reset();  // it would take the end of its node for somebody else's doing
   listeners->Stop();
   // An ensemble that is out of reach is not waited for: the registration goes with the session.
@@ -465,12 +456,17 @@ Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Server::~Server() = default;
 
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const BrokerConfig& config, ServerHooks hooks) {
-  auto impl = std::make_unique<Impl>(config, std::move(hooks));
-  SYNOD_RETURN_IF_ERROR(impl->Start());
-  return std::unique_ptr<Server>(new Server(std::move(impl)));
+  while (true) {
+    auto impl = std::make_unique<Impl>(config, hooks);
+    const absl::Status status = impl->Start();
+    if (impl->must_restart) continue;
+    SYNOD_RETURN_IF_ERROR(status);
+    return std::unique_ptr<Server>(new Server(std::move(impl)));
+  }
 }
 
 void Server::Run() {
+  impl_->running = true;
   impl_->volumes.BindLoopThread();
   const process::StallDetector stalls(&impl_->loop, &impl_->clock, &impl_->sync_stalls);
   impl_->loop.Run();
@@ -480,6 +476,7 @@ void Server::Stop() {
   impl_->loop.Post([impl = impl_.get()] { impl->Leave(); });
 }
 
+bool Server::must_restart() const { return impl_->must_restart; }
 void Server::ReloadTls() { impl_->tls_reloader.ReloadSoon(); }
 
 std::string Server::Summary() const {

@@ -32,8 +32,10 @@ class Server {
   ~Server();
   Server(const Server&) = delete;
 
-  // The loop; returns after Stop. Once.
+  // The loop; returns after Stop, or with must_restart(). Once.
   void Run();
+  // The ensemble was rolled back (K15), and the logs are closed. The caller destroys this server and starts another.
+  bool must_restart() const;
   // Any thread, any number of times: hands leaderships over, closes the clients' connections, gives up the
   // registration, closes the logs, then ends Run.
   void Stop();

@@ -1,11 +1,14 @@
 #include "broker/server/volumes.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
+#include <cstring>
 #include <future>
 #include <thread>
 #include <utility>
 
+#include "broker/model/ids.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_random.h"
 
@@ -53,6 +56,13 @@ absl::Status ForEachOnThreads(size_t count, absl::FunctionRef<absl::Status(size_
 }
 
 }  // namespace
+
+std::string FreshId() {
+  TopicId id;
+  const std::array<uint64_t, 2> words = {SystemRandom(), SystemRandom()};
+  std::memcpy(id.bytes.data(), words.data(), id.bytes.size());
+  return id.ToString();
+}
 
 absl::Status Volumes::Open(const BrokerConfig& config, std::function<std::string()> fresh_id, Executor* loop,
                            StallTracker* sync_stalls) {

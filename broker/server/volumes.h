@@ -20,6 +20,9 @@
 
 namespace synod::broker::server {
 
+// 128 random bits, written as Kafka writes ids: for a new log directory or cluster.
+std::string FreshId();
+
 // Loop thread only. It outlives the node.
 class Volumes {
  public:
