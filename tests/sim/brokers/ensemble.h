@@ -12,6 +12,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
+#include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/random.h"
 #include "tests/sim/brokers/broker_run.h"
@@ -22,6 +23,14 @@ enum class SessionChange : uint8_t {
   kLost,  // the ensemble may end it any moment, or has (B7)
   kHeld,  // the same session again
   kNew    // the old one ended, its ephemerals are gone; this is another
+};
+
+// The date by which a broker numbers the history after a rollback (K15). It moves only when Restores moves it.
+struct Calendar final : Clock {
+  absl::Duration Monotonic() const override { return absl::ZeroDuration(); }
+  int64_t WallMillis() const override { return wall_ms; }
+
+  int64_t wall_ms = 0;
 };
 
 // One broker process's way to the ensemble. Everything is heard on its loop. Destroyed, the process is dead.
@@ -65,6 +74,8 @@ class EnsembleBelow {
   virtual std::string Violation() const { return ""; }
   // How often each fault struck, and what it led to.
   virtual void AddCounts(RunCounts* counts) const = 0;
+
+  Calendar calendar;
 };
 
 }  // namespace synod::sim

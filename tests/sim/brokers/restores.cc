@@ -2,12 +2,57 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "broker/cluster/history_mark.h"
+#include "broker/cluster/losses.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "coordinator/base/check.h"
+#include "coordinator/state/statemachine/clock_floor.h"
 
 namespace synod::sim {
+namespace {
+
+// The last mark that the volume has synced, or that it held when the broker went down.
+broker::cluster::HistoryMark StoredMark(SimBroker& machine, SimVolume& volume) {
+  if (machine.up()) return machine.node()->replicas()->directories().Find(volume.path())->journal()->synced_mark();
+  broker::cluster::HistoryMark last;
+  const std::string path = volume.path() + "/replica-journal";
+  const std::string journal = volume.disk().Exists(path) ? volume.disk().Contents(path) : "";
+  for (const absl::string_view line : absl::StrSplit(journal, '\n')) {
+    const auto mark = broker::cluster::DecodeHistoryMark(std::string(line.substr(line.rfind(' ') + 1)));
+    if (mark.has_value()) last = *mark;
+  }
+  return last;
+}
+
+bool KnowsMore(SimBroker& machine, const MemoryTree& snapshot) {
+  const auto history = broker::cluster::HistoryName::Of(*snapshot.Get(std::string(broker::cluster::kClusterIdPath)));
+  return std::ranges::all_of(machine.volumes(), [&](const auto& volume) {
+    const broker::cluster::HistoryMark mark = StoredMark(machine, *volume);
+    return std::pair(mark.history.start(), mark.zxid) > std::pair(history.start(), snapshot.zxid());
+  });
+}
+
+size_t RollbackReportsIn(const MemoryTree& tree) {
+  const auto is_rollback = [](const auto& entry) {
+    return broker::cluster::DecodeLossOrUnreadable(entry.first, entry.second.data, 0).kind ==
+           broker::cluster::kMetadataRollbackLoss;
+  };
+  return static_cast<size_t>(
+      std::ranges::count_if(tree.Children(std::string(broker::cluster::kLossesPath)), is_rollback));
+}
+
+void WriteOffline(MemoryTree* tree, const broker::cluster::Write& write) {
+  MemoryTree::Changes changes;
+  SYNOD_CHECK(tree->Commit({write}, 0, 0, &changes).result == broker::cluster::WriteResult::kDone) << write.path;
+}
+
+}  // namespace
 
 Restores::Restores(MemoryEnsemble* ensemble, ClusterJudge* judge, RunCounts* counts, bool hidden)
     : ensemble_(ensemble), judge_(judge), counts_(counts), hidden_(hidden) {
@@ -22,16 +67,54 @@ void Restores::BackUp() {
   backup_used_ = false;
 }
 
-void Restores::Restore() {
+int64_t Restores::NextDay() {
   constexpr int64_t kFirstFloor = 260'000'000'000'000;
-  constexpr int64_t kZxidsPerDay = int64_t{86'400'000} * 4096;
+  constexpr int64_t kZxidsPerDay = int64_t{86'400'000} * statemachine::kFloorZxidsPerMs;
+  return kFirstFloor + ++days_ * kZxidsPerDay;
+}
+
+void Restores::Restore() {
   ++(*counts_)["restores"];
   (*counts_)["backups restored again"] += std::exchange(backup_used_, true) ? 1 : 0;
   (*counts_)["restores during a recovery"] += judge_->states().unrecovered() > 0 ? 1 : 0;
   MemoryTree tree = backup_;
-  ++days_;
-  tree.Jump(kFirstFloor + days_ * kZxidsPerDay, static_cast<int32_t>(100'000 + days_ * 10'000),
+  const int64_t floor = NextDay();
+  tree.Jump(floor, static_cast<int32_t>(100'000 + days_ * 10'000),
             hidden_ ? std::string(broker::cluster::kClusterIdPath) : "");
+  Install(std::move(tree));
+}
+
+bool Restores::RollBack(const ClusterJudge::Brokers& brokers, Calendar* calendar, Random* random) {
+  constexpr int64_t kMaxForeignWrites = 20'000;
+  if (hidden_ || !std::ranges::all_of(brokers, [this](const auto& machine) { return KnowsMore(*machine, backup_); }))
+    return false;
+  ++(*counts_)["rollbacks"];
+  for (const auto& machine : brokers) (*counts_)["brokers down during a rollback"] += machine->up() ? 0 : 1;
+  calendar->wall_ms = statemachine::kFloorEpochMs + NextDay() / statemachine::kFloorZxidsPerMs;
+  MemoryTree tree = backup_;
+  // The snapshot's sessions expire.
+  WriteOffline(&tree, broker::cluster::Write::DeleteTree(std::string(broker::cluster::kControllerPath)));
+  for (const auto& machine : brokers)
+    WriteOffline(&tree,
+                 broker::cluster::Write::DeleteTree(broker::cluster::BrokerPath(broker::BrokerId(machine->id()))));
+  const int64_t lost_zxid = ensemble_->tree().zxid();
+  if (random->OneIn(2) && lost_zxid - tree.zxid() < kMaxForeignWrites) {
+    ++(*counts_)["rollbacks whose zxid had caught up"];
+    while (tree.zxid() <= lost_zxid) WriteOffline(&tree, broker::cluster::Write::Put("/other-application", ""));
+  }
+  Install(std::move(tree));
+  ++rollback_reports_;
+  return true;
+}
+
+std::string Restores::WrongRollbackReports() const {
+  const size_t reports = RollbackReportsIn(ensemble_->tree());
+  if (reports == rollback_reports_) return "";
+  return absl::StrCat("the list of losses has ", reports, " rollbacks instead of ", rollback_reports_, " (K15)");
+}
+
+void Restores::Install(MemoryTree tree) {
+  rollback_reports_ = RollbackReportsIn(tree);
   judge_->OnRestore(tree.All());
   if (observer_) observer_(tree.All());
   ensemble_->Restore(std::move(tree));

@@ -1,12 +1,16 @@
-// Backs the ensemble in memory up and restores it under the brokers, as K5 to K7 describe (K14).
+// Backs the ensemble in memory up and restores it under the brokers, as K5 to K7 describe (K14), or rolls it back
+// as a snapshot of its machine would (K15).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <utility>
 
+#include "coordinator/base/random.h"
 #include "tests/sim/brokers/cluster_judge.h"
+#include "tests/sim/brokers/ensemble.h"
 #include "tests/sim/sim_run.h"
 #include "tests/support/memory_ensemble.h"
 
@@ -22,11 +26,19 @@ class Restores {
   void BackUp();
   // The last backup, each time as if a day had passed.
   void Restore();
+  // Puts the last backup back as it was, with its zxids and versions. False, and nothing happens: a broker's disks know
+  // nothing newer than the backup, which is a documented limit of the detection.
+  bool RollBack(const ClusterJudge::Brokers& brokers, Calendar* calendar, Random* random);
+  // When all has settled. Empty: each rollback has exactly one entry in the list of losses, and no restore has such.
+  std::string WrongRollbackReports() const;
   // As `synod topic recover --without` for every broker whose log the topic's recovery takes for lost, provided that
   // `expected` is true of all the partitions that wait for it.
   void GiveUpOnLostLogs(const std::string& topic, const std::function<bool(int32_t)>& expected);
 
  private:
+  int64_t NextDay();
+  void Install(MemoryTree tree);
+
   MemoryEnsemble* const ensemble_;
   ClusterJudge* const judge_;
   RunCounts* const counts_;
@@ -35,6 +47,7 @@ class Restores {
   MemoryTree backup_;
   bool backup_used_ = false;
   int64_t days_ = 0;
+  size_t rollback_reports_ = 0;  // that the tree must have
 };
 
 }  // namespace synod::sim
