@@ -126,7 +126,8 @@ class read_and_write_lock(Load):
         own, other = (self.writers, self.readers) if writes else (self.readers, self.writers)
         while not self.stop.is_set():
             try:
-                mine.acquire(timeout=None if writes else 0.3)
+                if not mine.acquire(timeout=None if writes else 0.3):  # the connection was lost for that long
+                    continue
             except LockTimeout:
                 continue
             with own.visit():
