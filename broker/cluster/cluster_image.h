@@ -26,6 +26,7 @@ class AclTable;
 namespace synod::broker::cluster {
 
 class LinkImage;
+class LossList;
 
 struct Endpoint {
   std::string listener;  // "PLAINTEXT"
@@ -77,13 +78,6 @@ struct EnabledFeatures {
 // In a state's registrations: the replica's directory is missing (B10).
 inline constexpr std::string_view kLostLogDirId = "lost";
 
-// The end of a log, and the leader epoch of the record before it.
-struct LogPosition {
-  LeaderEpoch epoch = kNoEpoch;
-  int64_t offset = 0;
-  bool operator==(const LogPosition&) const = default;
-};
-
 // /brokers/topics/T/partitions/P/state
 struct PartitionState {
   BrokerId leader = kNoBroker;
@@ -100,6 +94,11 @@ struct PartitionState {
   LeaderEpoch unclean_epoch = kNoEpoch;  // began with the last unclean election (B28)
   // While one replica is in sync: its synced end when it removed the last follower (B26). Offset 0: not known.
   LogPosition alone_at{};
+  // While one replica is in sync and commits nothing: former members that have every committed record, with the ids of
+  // their log directories (B31).
+  std::map<BrokerId, std::string> eligible = {};
+  int64_t eligible_offset = 0;    // a high watermark: an eligible replica whose log ends below it is outdated
+  bool unclean_accepted = false;  // an operator asked for the election of `unclean_epoch` (B32)
   bool operator==(const PartitionState&) const = default;
 };
 
@@ -209,10 +208,11 @@ struct ImageDelta {
   bool features = false;                 // those that are enabled, or a known broker
   std::set<std::string> client_configs;  // keys of ClusterImage::client_configs
   bool links = false;
+  bool losses = false;
   bool empty() const {
     return brokers.empty() && topics.empty() && partitions.empty() && topic_configs.empty() && group_slots.empty() &&
            !broker_configs && !controller && !admin && !quarantine && recoveries.empty() && !acls &&
-           client_configs.empty() && !features && !links;
+           client_configs.empty() && !features && !links && !losses;
   }
 };
 
@@ -259,6 +259,7 @@ class ClusterImage {
   // Kafka's ACLs. They do not change while cluster_id_lost() (A14).
   const access::AclTable& acls() const;
   const LinkImage& links() const;
+  const LossList& losses() const;
   // Every topic is created with a settings znode. False: somebody removed it.
   bool has_topic_config(const std::string& topic) const;
   const std::map<TopicId, Tombstone>& tombstones() const;

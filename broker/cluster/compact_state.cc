@@ -74,7 +74,9 @@ std::optional<PartitionState> ParseCompactState(std::string_view data) {
       return std::nullopt;
     }
   } while (in.Literal(","));
-  if (!in.Literal("}") || (in.Literal(R"(,"history":)") && !in.Number(&state.history))) return std::nullopt;
+  if (!in.Literal("}") || (in.Literal(R"(,"unclean_epoch":)") && !in.Identifier(&state.unclean_epoch)))
+    return std::nullopt;
+  if (in.Literal(R"(,"history":)") && !in.Number(&state.history)) return std::nullopt;
   if (in.Literal(R"(,"alone_epoch":)") && !(in.Identifier(&state.alone_at.epoch) && in.Literal(R"(,"alone_offset":)") &&
                                             in.Number(&state.alone_at.offset))) {
     return std::nullopt;

@@ -24,6 +24,8 @@ inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
 inline constexpr std::string_view kTopicLinksFeature = "topic.links";
 // The replicas of a deleted topic are kept for a while (B30).
 inline constexpr std::string_view kUndeleteFeature = "topic.undelete";
+// Every replica reports its log for an election, and a leader commits nothing while others are eligible (B31).
+inline constexpr std::string_view kEligibleReplicasFeature = "eligible.replicas";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

@@ -1,5 +1,6 @@
 #include "broker/cluster/recovery_codec.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -107,8 +108,16 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
   std::vector<std::string> lines;
   lines.reserve(report.partitions.size());
   for (const auto& [index, replica] : report.partitions) {
-    lines.push_back(absl::StrCat("[", index, ",", replica.last_epoch.value(), ",", replica.end_offset, ",",
-                                 replica.damaged ? 1 : 0, ",", EncodeJournalEntry(replica.entry), "]"));
+    std::string line = absl::StrCat("[", index, ",", replica.last_epoch.value(), ",", replica.end_offset, ",",
+                                    replica.damaged ? 1 : 0, ",", EncodeJournalEntry(replica.entry));
+    if (replica.high_watermark >= 0) {
+      const auto format = [](std::string* out, const LogPosition& end) {
+        absl::StrAppend(out, "[", end.epoch.value(), ",", end.offset, "]");
+      };
+      absl::StrAppend(&line, ",", replica.high_watermark, ",", replica.start_offset, ",[",
+                      absl::StrJoin(replica.earlier_epochs, ",", format), "]");
+    }
+    lines.push_back(line + "]");
   }
   return absl::StrCat(R"({"version":1,"czxid":)", report.czxid, R"(,"zxid":)", report.zxid, R"(,"limit":)",
                       report.limit, R"(,"partitions":[)", absl::StrJoin(lines, ","), "]}");
@@ -119,8 +128,14 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
   RecoveryReport report{in.Int64(in.Member("czxid")), in.Int64(in.Member("zxid")), in.Int32(in.Member("limit"), 0), {}};
   for (const JsonReader::Value& line : in.Array(in.Member("partitions"))) {
     const int32_t index = in.Int32(in.At(line, 0), 0);
-    report.partitions[index] = {in.Entry(in.At(line, 4)), LeaderEpoch(in.Int32(in.At(line, 1), -1)),
-                                in.Int64(in.At(line, 2)), in.Int64(in.At(line, 3)) != 0};
+    ReplicaReport& replica = report.partitions[index];
+    replica = {in.Entry(in.At(line, 4)), LeaderEpoch(in.Int32(in.At(line, 1), -1)), in.Int64(in.At(line, 2)),
+               in.Int64(in.At(line, 3)) != 0};
+    if (line.size() < 8) continue;
+    replica.high_watermark = std::max<int64_t>(in.Int64(in.At(line, 5)), 0);
+    replica.start_offset = in.Int64(in.At(line, 6));
+    for (const JsonReader::Value& end : in.Array(in.At(line, 7)))
+      replica.earlier_epochs.push_back({LeaderEpoch(in.Int32(in.At(end, 0), -1)), in.Int64(in.At(end, 1))});
   }
   if (!in.ok()) return absl::InvalidArgumentError("the data is not a recovery report");
   return report;

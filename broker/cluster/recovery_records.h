@@ -47,12 +47,23 @@ struct JournalEntry {
   bool operator==(const JournalEntry&) const = default;
 };
 
+// The end of a log, and the leader epoch of the record before it.
+struct LogPosition {
+  LeaderEpoch epoch = kNoEpoch;
+  int64_t offset = 0;
+  bool operator==(const LogPosition&) const = default;
+};
+
 // What one broker has of one partition that it has stopped.
 struct ReplicaReport {
   JournalEntry entry;
   LeaderEpoch last_epoch = kNoEpoch;  // of the log's last batch
   int64_t end_offset = -1;            // -1: there is no log, or, with `damaged`, it cannot be read
   bool damaged = false;
+  // Only for a comparison of logs (B26).
+  int64_t high_watermark = -1;  // -1: these three were not reported
+  int64_t start_offset = 0;
+  std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark
   bool operator==(const ReplicaReport&) const = default;
 };
 

@@ -113,6 +113,19 @@ absl::Status ReadRegistration(const Parsed& object, Registration* out) {
   return ReadText(object, "log_dir_id", &out->log_dir_id);
 }
 
+absl::Status ReadEligibleReplicas(const Parsed& json, PartitionState* state) {
+  const Parsed* eligible = Member(json, "eligible");
+  if (eligible == nullptr || eligible->empty()) return absl::OkStatus();
+  if (!eligible->is_object()) return Wrong("\"eligible\" is not an object");
+  for (auto item = eligible->begin(); item != eligible->end(); ++item) {
+    int64_t broker = -1;
+    if (!ParseDecimal(item.key(), &broker) || broker != static_cast<int32_t>(broker) || !item->is_string())
+      return Wrong("\"eligible\" does not map broker ids to log directory ids");
+    state->eligible[BrokerId(static_cast<int32_t>(broker))] = item->get<std::string>();
+  }
+  return ReadNumber(json, "eligible_offset", &state->eligible_offset);
+}
+
 }  // namespace
 
 std::string EncodeClusterId(const std::string& id) { return Text({{"version", "1"}, {"id", id}}); }
@@ -241,6 +254,12 @@ std::string EncodePartitionState(const PartitionState& state) {
     absl::StrAppend(&text, R"(,"alone_epoch":)", state.alone_at.epoch.value(), R"(,"alone_offset":)",
                     state.alone_at.offset);
   }
+  if (state.unclean_accepted) text += R"(,"unclean_accepted":true)";
+  if (!state.eligible.empty()) {
+    Json eligible = Json::object();
+    for (const auto& [broker, log_dir_id] : state.eligible) eligible[absl::StrCat(broker.value())] = log_dir_id;
+    absl::StrAppend(&text, R"(,"eligible":)", Text(eligible), R"(,"eligible_offset":)", state.eligible_offset);
+  }
   if (state.recovered.epoch != kNoEpoch) {
     absl::StrAppend(&text, R"(,"recovery_epoch":)", state.recovered.epoch.value(), R"(,"recovered":)",
                     ToString(state.recovered.brokers));
@@ -278,6 +297,9 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
     SYNOD_RETURN_IF_ERROR(ReadNumber(json, "alone_epoch", &epoch));
     state.alone_at.epoch = LeaderEpoch(epoch);
   }
+  const Parsed* accepted = Member(json, "unclean_accepted");
+  state.unclean_accepted = accepted != nullptr && *accepted == true;
+  SYNOD_RETURN_IF_ERROR(ReadEligibleReplicas(json, &state));
   if (const Parsed* recovered = Member(json, "recovered")) {
     SYNOD_RETURN_IF_ERROR(ReadIdList(*recovered, &state.recovered.brokers));
     SYNOD_RETURN_IF_ERROR(ReadNumber(json, "recovery_epoch", &epoch));

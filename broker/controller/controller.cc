@@ -23,8 +23,8 @@ struct Controller::Term {
        std::function<void()> fenced)
       : mandate(parts.store, parts.executor, appointment, std::move(fenced)),
         index(parts.image),
-        states(&mandate, parts.image, &index, parts.options, events),
-        recoveries(&mandate, parts.image, parts.options, events),
+        states(&mandate, parts.image, &index, parts.options, parts.clock, events),
+        recoveries(&mandate, parts.image, parts.options, parts.clock, events),
         deletion(&mandate, parts.image, parts.options, parts.clock),
         reassignments(&mandate, parts.image, events),
         elections(&mandate, parts.image, &states),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/log_comparison.h"
 
 namespace synod::broker::controller {
@@ -76,8 +77,8 @@ class Candidates {
     return broker != nullptr && HasSameDisk(state_, *broker);
   }
   bool MayLeadAfterRestart(BrokerId id) const {
-    if (!rules_.compare_logs || !cluster::HasLogsToCompare(partition_)) return InSync(id) && SameDisk(id);
-    return Contains(rules_.current, id);
+    if (!rules_.current.empty()) return Contains(rules_.current, id);
+    return (!rules_.compare_logs || !cluster::HasLogsToCompare(partition_)) && InSync(id) && SameDisk(id);
   }
   std::vector<BrokerId> WithTheAbsent(BrokerId leader) const {
     std::vector<BrokerId> members;
@@ -149,18 +150,21 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   const Candidates candidates(partition, brokers, rules);
   PartitionState next = now;
   next.leader_epoch = std::max(now.leader_epoch + 1, rules.epoch_floor);
+  std::erase_if(next.eligible, [&](const auto& replica) { return !Contains(partition.replicas, replica.first); });
   next.leader = candidates.ChooseLeader();
   if (next.leader == kNoBroker && now.unused) {
     if (std::optional<PartitionState> anew = FirstState(partition, brokers, next.leader_epoch)) return anew;
   }
   if (next.leader != kNoBroker) {
-    // From outside the set it replaces a sole member that is outdated.
+    // From outside the set it was chosen by a comparison of logs.
     next.isr = Contains(now.isr, next.leader) ? candidates.InSyncSetUnder(next.leader) : std::vector{next.leader};
   } else if (rules.unclean && candidates.ChooseUnclean() != kNoBroker) {
     next.leader = candidates.ChooseUnclean();
     next.isr = {next.leader};
     next.unclean_epoch = next.leader_epoch;
+    next.unclean_accepted = rules.requested;
     next.alone_at = {};
+    next.eligible.clear();
   } else {
     if (now.leader == kNoBroker && !rules.new_epoch) return std::nullopt;
     // A directory that is mounted again may be an older copy, so its replica counts as restarted (B26).
@@ -174,6 +178,9 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
       SameMembers(next.isr, now.isr)) {
     return std::nullopt;
   }
+  // A leader of release 0.4 would commit without them.
+  if (!candidates.Registered(next.leader)->features.contains(cluster::kEligibleReplicasFeature)) next.eligible.clear();
+  if (next.eligible.empty()) next.eligible_offset = 0;
   next.registrations.clear();
   for (const BrokerId id : next.isr) {
     next.registrations[id] = id == next.leader ? candidates.Registered(id)->registration : now.registrations.at(id);

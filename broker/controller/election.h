@@ -22,12 +22,14 @@ using Brokers = std::map<BrokerId, cluster::BrokerInfo>;
 
 struct ElectionRules {
   bool preferred = false;  // the first replica shall lead if it is in sync
-  bool unclean = false;    // if nobody in the in-sync set can lead, another replica may: acknowledged records are lost
+  bool unclean = false;    // if nobody in the in-sync set can lead, any replica may; for brokers that report no logs
   bool new_epoch = false;  // even if nothing else changes: a replica that was unassigned waits for it (B21)
-  // Where there are logs to compare, a restarted broker leads only if it is among `current` (comparison_rule.h).
+  // Where there are logs to compare, a restarted broker leads only if it is among `current` (comparison_rule.h). Those
+  // may lead from outside the in-sync set too.
   bool compare_logs = false;
   std::vector<BrokerId> current = {};
   LeaderEpoch epoch_floor = kNoEpoch;  // of a linked topic (C2)
+  bool requested = false;              // an operator asked for an unclean election
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A

@@ -36,14 +36,25 @@ constexpr size_t kMaxInFlight = 16;
 // Looked at in one turn of the loop, if nothing is to be written.
 constexpr size_t kMaxLooks = 2000;
 
+// The reasons for which an election is entered in the list of losses (B32).
+constexpr std::string_view kElectionRequested =
+    "an operator had the most recent available log elected; records after its end may be lost";
+constexpr std::string_view kUncleanElectionEnabled =
+    "unclean.leader.election.enable elected the most recent available log; records after its end may be lost";
+constexpr std::string_view kLogsOutdated =
+    "the in-sync replicas returned with outdated logs, and the most recent other log was elected; records after its "
+    "end may be lost";
+constexpr size_t kMaxLosses = 3;
+
 }  // namespace
 
 PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                                 const BrokerOptions* options, EventLog* events)
+                                 const BrokerOptions* options, const Clock* clock, EventLog* events)
     : mandate_(mandate),
       image_(image),
       index_(index),
       options_(options),
+      clock_(clock),
       events_(events),
       config_(options, image),
       batch_size_(kMaxStates),
@@ -90,7 +101,9 @@ void PartitionStates::Prefer(const TopicPartition& partition) {
 }
 
 bool PartitionStates::Settled(const TopicPartition& partition) const {
-  return !Held(partition) && !Next(partition, false).has_value();
+  if (Held(partition)) return false;
+  const Decision decision = Next(partition, false);
+  return !decision.state.has_value() && !decision.awaits_reports;
 }
 
 void PartitionStates::Examine(const TopicPartition& partition, bool urgent) {
@@ -118,35 +131,86 @@ bool PartitionStates::NeedsNewEpoch(const TopicPartition& name, const PartitionS
   return found != unassigned_in_.end() && found->second == state.leader_epoch;
 }
 
-std::optional<PartitionState> PartitionStates::Next(const TopicPartition& name, bool preferred) const {
+PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool preferred) const {
   const PartitionInfo* partition = image_->partition(name);
-  if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return std::nullopt;
+  if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return {};
   const LeaderEpoch floor = image_->links().EpochFloor(image_->topic(name.topic)->id);
   if (!partition->state.has_value())
-    return FirstState(*partition, image_->brokers(), std::max(floor, image_->epoch_floor()));
+    return {FirstState(*partition, image_->brokers(), std::max(floor, image_->epoch_floor()))};
   const cluster::ClusterImage::Elections& asked = image_->elections();
   ElectionRules rules;
   rules.preferred = preferred || asked.preferred.count(name) != 0;
   rules.new_epoch = NeedsNewEpoch(name, *partition->state) || partition->state->leader_epoch < floor;
   rules.epoch_floor = floor;
   rules.compare_logs = compares_logs_;
-  std::optional<PartitionState> next = NextState(*partition, image_->brokers(), rules);
-  if ((next.has_value() ? *next : *partition->state).leader != kNoBroker) return next;
-  const bool unclean = asked.unclean.count(name) != 0 || config_.Settings(name.topic).unclean_leader_election;
-  if (compares_logs_ && cluster::HasLogsToCompare(*partition)) {
-    if (std::optional<Comparison> comparison = CompareLogs(*partition, ReportsOn(*image_, name), image_->brokers(),
-                                                           GivenUpFor(*image_, name.topic), unclean)) {
-      // Brokers report once the state has no leader.
-      if (partition->state->leader != kNoBroker || comparison->current.empty()) return next;
-      rules.current = std::move(comparison->current);
-      next = NextState(*partition, image_->brokers(), rules);
-      // A broker that was not waited for then sets aside what it must truncate (B28).
-      if (next.has_value() && comparison->unclean) next->unclean_epoch = next->leader_epoch;
-      return next;
-    }
+  rules.requested = asked.unclean.count(name) != 0;
+  Decision decision{NextState(*partition, image_->brokers(), rules)};
+  if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) return decision;
+  const bool unclean = rules.requested || config_.Settings(name.topic).unclean_leader_election;
+  if (compares_logs_ && !partition->state->unused) {
+    // Brokers report once the state has no leader.
+    if (partition->state->leader != kNoBroker) return decision;
+    if (Compare(name, rules, unclean, &decision)) return decision;
   }
-  rules.unclean = unclean;
-  return rules.unclean ? NextState(*partition, image_->brokers(), rules) : next;
+  if (!unclean) return decision;
+  rules.unclean = true;
+  decision.state = NextState(*partition, image_->brokers(), rules);
+  if (decision.state.has_value() && IsUncleanElection(*partition, *decision.state))
+    decision.loss = rules.requested ? kElectionRequested : kUncleanElectionEnabled;
+  return decision;
+}
+
+bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean,
+                              Decision* decision) const {
+  const PartitionInfo& partition = *image_->partition(name);
+  const auto wait = absent_waits_.find(name);
+  const bool over =
+      wait != absent_waits_.end() && wait->second.over && wait->second.epoch == partition.state->leader_epoch;
+  const ReplicaReports reports = ReportsOn(*image_, name);
+  const std::optional<Comparison> comparison =
+      CompareLogs(partition, reports, image_->brokers(), GivenUpFor(*image_, name.topic), unclean,
+                  over ? Absence::kWaitIsOver : AbsenceUnder(*options_));
+  if (!comparison.has_value()) return false;
+  decision->awaits_reports = rules.requested && comparison->awaits_reports;
+  decision->awaits_absent = comparison->depends_on_wait;
+  if (comparison->current.empty()) return true;
+  decision->state = StateAfter(*comparison, partition, reports, image_->brokers(), rules);
+  if (comparison->unclean && decision->state->unclean_accepted) {
+    decision->loss = kElectionRequested;
+  } else if (comparison->loss != Comparison::Loss::kNone) {
+    const bool enabled = unclean && comparison->loss == Comparison::Loss::kNoCompleteLogIsKnown;
+    decision->loss = enabled ? kUncleanElectionEnabled : kLogsOutdated;
+  }
+  decision->leader_end = reports.at(decision->state->leader)->end_offset;
+  return true;
+}
+
+void PartitionStates::AwaitAbsent(const TopicPartition& name, bool needed) {
+  if (!needed) return void(absent_waits_.erase(name));
+  const LeaderEpoch epoch = image_->partition(name)->state->leader_epoch;
+  AbsentWait& wait = absent_waits_[name];
+  if (wait.number != 0 && wait.epoch == epoch) return;
+  wait = {epoch, ++absent_waits_begun_};
+  mandate_->After(options_->absent_replica_wait, [this, name, number = wait.number] {
+    const auto found = absent_waits_.find(name);
+    if (found == absent_waits_.end() || found->second.number != number) return;
+    found->second.over = true;
+    Examine(name, true);
+  });
+}
+
+void PartitionStates::NoteLoss(const TopicPartition& name, const Decision& decision, Batch* batch) const {
+  cluster::Loss& loss = batch->losses[decision.loss];
+  if (loss.id.empty()) {
+    const std::string event = absl::StrCat(image_->topic(name.topic)->id.ToString(), " ", name.partition, " ",
+                                           decision.state->leader_epoch.value());
+    loss = {.id = cluster::LossId(cluster::kUncleanElectionLoss, event),
+            .kind = cluster::kUncleanElectionLoss,
+            .time_ms = clock_->WallMillis(),
+            .reason = std::string(decision.loss),
+            .acknowledged = decision.loss == kElectionRequested};
+  }
+  loss.Add({name, decision.leader_end});
 }
 
 void PartitionStates::PumpSoon(absl::Duration delay) {
@@ -163,7 +227,7 @@ void PartitionStates::Pump() {
   Batch batch;
   const auto full = [&batch, this] {
     return batch.partitions.size() >= batch_size_ || batch.bytes >= kMaxBytes ||
-           batch.writes.size() + 2 > Mandate::kMaxWrites;
+           batch.writes.size() + 2 + kMaxLosses > Mandate::kMaxWrites;
   };
   for (size_t looks = 0; looks < kMaxLooks && !full(); ++looks) {
     absl::btree_set<TopicPartition>& queue = urgent_.empty() ? queue_ : urgent_;
@@ -173,7 +237,10 @@ void PartitionStates::Pump() {
     if (Held(name)) continue;
     holds_.erase(name);
     const bool preferred = preferred_.erase(name) != 0;
-    if (std::optional<PartitionState> next = Next(name, preferred)) Add(name, *next, &batch);
+    const Decision decision = Next(name, preferred);
+    AwaitAbsent(name, decision.awaits_absent);
+    if (decision.state.has_value()) Add(name, *decision.state, &batch);
+    if (!decision.loss.empty()) NoteLoss(name, decision, &batch);
   }
   if (!batch.partitions.empty()) Send(std::move(batch));
   if (!urgent_.empty() || !queue_.empty()) PumpSoon(absl::ZeroDuration());
@@ -217,6 +284,10 @@ void PartitionStates::Send(Batch batch) {
   if (!batch.unclean.empty()) {
     SLOG_WARN("starting unclean leader elections, acknowledged records may be lost: {}",
               absl::StrJoin(batch.unclean, ", "));
+  }
+  for (const auto& [reason, loss] : batch.losses) {
+    batch.writes.push_back(cluster::RecordLoss(loss));
+    batch.owners.push_back(batch.partitions.size());
   }
   ++in_flight_;
   std::vector<Write> writes = std::exchange(batch.writes, {});

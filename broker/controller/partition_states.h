@@ -5,20 +5,24 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/losses.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/controller/election.h"
 #include "broker/controller/mandate.h"
 #include "broker/controller/partition_index.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
+#include "coordinator/base/clock.h"
 
 namespace synod::broker::controller {
 
@@ -27,7 +31,7 @@ class PartitionStates {
  public:
   // All must outlive it. Begins with every partition of the image.
   PartitionStates(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
-                  const BrokerOptions* options, EventLog* events);
+                  const BrokerOptions* options, const Clock* clock, EventLog* events);
   void OnImage(const cluster::ImageDelta& delta);
 
   // Gives the partition back to its first replica, if that is in sync when its turn comes.
@@ -43,20 +47,38 @@ class PartitionStates {
     TopicId topic;
     int32_t version = -1;  // -1: it was to be created
   };
+  struct Decision {
+    std::optional<cluster::PartitionState> state = {};  // nullopt: it stays
+    bool awaits_reports = false;                        // a requested election does
+    bool awaits_absent = false;                         // the result depends on synod.absent.replica.wait.ms
+    std::string_view loss = {};                         // why `state` may lose records; empty: it does not
+    int64_t leader_end = -1;                            // of the new leader's log, if that was reported
+  };
+  // It begins when only the absence of a broker keeps the partition from a leader.
+  struct AbsentWait {
+    LeaderEpoch epoch = kNoEpoch;
+    uint64_t number = 0;
+    bool over = false;
+  };
   struct Batch {
     std::vector<TopicPartition> partitions;
     std::vector<cluster::Write> writes;
     std::vector<size_t> owners;  // by write: index of the partition that needs it
     size_t bytes = 0;
     std::vector<LogEvent> events;
-    std::vector<std::string> unclean;  // unclean elections that are not logged yet
+    std::vector<std::string> unclean;                  // unclean elections that are not logged yet
+    std::map<std::string_view, cluster::Loss> losses;  // by reason
     std::string checked_topic;
   };
   void Examine(const TopicPartition& partition, bool urgent);
   void ExamineTopic(const std::string& name);
   bool Held(const TopicPartition& partition) const;
   bool NeedsNewEpoch(const TopicPartition& name, const cluster::PartitionState& state) const;
-  std::optional<cluster::PartitionState> Next(const TopicPartition& name, bool preferred) const;
+  Decision Next(const TopicPartition& name, bool preferred) const;
+  // For a partition without a leader. False: there are no logs to compare.
+  bool Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean, Decision* decision) const;
+  void AwaitAbsent(const TopicPartition& name, bool needed);
+  void NoteLoss(const TopicPartition& name, const Decision& decision, Batch* batch) const;
   void PumpSoon(absl::Duration delay);
   void Pump();
   void Add(const TopicPartition& name, const cluster::PartitionState& next, Batch* batch);
@@ -68,6 +90,7 @@ class PartitionStates {
   const cluster::ClusterImage* const image_;
   const PartitionIndex* const index_;
   const BrokerOptions* const options_;
+  const Clock* const clock_;
   EventLog* const events_;
   const cluster::TopicConfig config_;
   absl::btree_set<TopicPartition> urgent_;  // without a leader: they come first
@@ -76,6 +99,8 @@ class PartitionStates {
   absl::btree_map<TopicPartition, Hold> holds_;
   absl::btree_map<TopicPartition, BrokerId> unclean_logged_;    // new leaders, until their write is done
   absl::btree_map<TopicPartition, LeaderEpoch> unassigned_in_;  // the epoch in which it lost a replica (B21)
+  absl::btree_map<TopicPartition, AbsentWait> absent_waits_;
+  uint64_t absent_waits_begun_ = 0;
   size_t batch_size_;
   size_t in_flight_ = 0;
   bool pump_due_ = false;

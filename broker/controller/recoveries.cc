@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/log_comparison.h"
+#include "broker/cluster/losses.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
-#include "broker/controller/comparison_rule.h"
 
 namespace synod::broker::controller {
 namespace {
@@ -20,8 +20,13 @@ constexpr int32_t kMaxRecoveredPartitions = 1'000'000;
 }  // namespace
 
 Recoveries::Recoveries(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options,
-                       EventLog* events)
-    : mandate_(mandate), image_(image), config_(options, image), events_(events) {
+                       const Clock* clock, EventLog* events)
+    : mandate_(mandate),
+      image_(image),
+      config_(options, image),
+      absence_(AbsenceUnder(*options)),
+      clock_(clock),
+      events_(events) {
   for (const auto& [name, topic] : image_->topics()) Examine(name);
   for (const auto& [name, status] : image_->history().statuses) Examine(name);
 }
@@ -133,6 +138,10 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
   std::map<size_t, cluster::PartitionInfo> recovered;
   cluster::Cleanup safer = cluster::CleanupOf(config_.Settings(name));
   bool unfinished = false;
+  cluster::Loss loss{.kind = cluster::kLeftOutLoss,
+                     .time_ms = clock_->WallMillis(),
+                     .reason = "an operator had the partitions recovered without a broker that may have more records",
+                     .acknowledged = true};
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     if (image_->trusted(partition)) continue;
@@ -150,6 +159,9 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
     }
     const cluster::PartitionState& state = *decision.partition->state;
     const bool risky = !decision.left_out.empty();
+    if (risky && loss.id.empty())
+      loss.id = cluster::LossId(loss.kind, absl::StrCat(topic.id.ToString(), " ", i, " ", state.leader_epoch.value()));
+    if (risky) loss.Add({partition});
     step->events.push_back(
         {partition.ToString(),
          risky ? absl::StrCat("recovered without brokers ", ToString(decision.left_out),
@@ -180,6 +192,7 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
                                            : cluster::Write::Create(path, std::move(data)));
     step->writes.back().make_parents = !old.has_value();
   }
+  if (!loss.id.empty()) step->writes.push_back(cluster::RecordLoss(loss));
   return unfinished;
 }
 
@@ -191,7 +204,7 @@ bool Recoveries::AddComparisons(const std::string& name, const cluster::TopicInf
     if (!cluster::AwaitsComparison(*image_, partition)) continue;
     const std::optional<Comparison> comparison =
         CompareLogs(topic.partitions[i], ReportsOn(*image_, partition), image_->brokers(), status->without,
-                    config_.Settings(name).unclean_leader_election);
+                    config_.Settings(name).unclean_leader_election, absence_);
     if (!comparison.has_value()) continue;
     for (const auto& [id, reason] : comparison->waits_for) status->waiting[{id, reason}].push_back(partition.partition);
     for (const BrokerId id : comparison->left_out) {

@@ -11,10 +11,12 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/controller/comparison_rule.h"
 #include "broker/controller/mandate.h"
 #include "broker/controller/recovery_rule.h"
 #include "broker/model/event_log.h"
 #include "broker/model/options.h"
+#include "coordinator/base/clock.h"
 
 namespace synod::broker::controller {
 
@@ -22,7 +24,8 @@ namespace synod::broker::controller {
 class Recoveries {
  public:
   // All must outlive it. Begins with every topic of the image.
-  Recoveries(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options, EventLog* events);
+  Recoveries(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options, const Clock* clock,
+             EventLog* events);
 
   void OnImage(const cluster::ImageDelta& delta);
 
@@ -50,6 +53,8 @@ class Recoveries {
   Mandate* const mandate_;
   const cluster::ClusterImage* const image_;
   const cluster::TopicConfig config_;
+  const Absence absence_;
+  const Clock* const clock_;
   EventLog* const events_;
   std::set<std::string> due_;
   std::map<std::string, int64_t> written_;  // by topic: nothing is decided until the image has this zxid

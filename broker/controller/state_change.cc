@@ -26,7 +26,7 @@ std::string LeaderName(BrokerId id) { return id == kNoBroker ? "none" : absl::St
 
 bool IsUncleanElection(const cluster::PartitionInfo& partition, const cluster::PartitionState& next) {
   if (!partition.state.has_value() || partition.state->unused || next.leader == kNoBroker) return false;
-  if (next.alone_at.offset > 0) return false;  // an unclean election clears it
+  if (next.alone_at.offset > 0 || !next.eligible.empty()) return false;  // an unclean election clears both
   const auto before = partition.state->registrations.find(next.leader);
   return !Contains(partition.state->isr, next.leader) || before == partition.state->registrations.end() ||
          before->second.log_dir_id != next.registrations.at(next.leader).log_dir_id;
@@ -43,11 +43,15 @@ std::vector<LogEvent> DescribeStateChange(const TopicPartition& name, const clus
   if (IsUncleanElection(partition, next)) return {{subject, "leader changed (unclean election)", detail, true}};
   if (old.leader == kNoBroker && next.leader == kNoBroker) return {};
   if (next.leader != kNoBroker && !old.unused && !Contains(old.isr, next.leader)) {
+    if (old.isr.size() > 1 || !old.eligible.empty() || !next.eligible.empty())
+      return {{subject, "leader changed (a replica outside the ISR has every committed record)", detail}};
     return {{subject,
              absl::StrCat("leader changed (the log of broker ", old.isr.front().value(),
                           " is outdated, and records that only it had are lost)"),
              detail, true}};
   }
+  if (old.leader == kNoBroker && next.unclean_epoch == next.leader_epoch)
+    return {{subject, "leader changed (an absent in-sync replica is not waited for any longer)", detail}};
   if (old.leader == kNoBroker) return {{subject, "leader changed (an in-sync replica is available)", detail}};
   const std::string cause = CauseOfRemoval(old.leader, partition, brokers, "preferred leader election");
   if (next.leader == kNoBroker && HasMemberWithItsDisk(partition, brokers)) {

@@ -68,6 +68,8 @@ struct BrokerOptions {
   absl::Duration isr_change_interval = absl::Milliseconds(100);     // changes of in-sync sets are written together (B3)
   std::vector<std::string> features_held_back;                      // synod.features.hold.back (B20)
   absl::Duration link_sync_interval = absl::Seconds(5);             // synod.link.sync.interval.ms
+  // synod.absent.replica.wait.ms: how long an election waits for a replica that matters only if another is outdated
+  absl::Duration absent_replica_wait = absl::Seconds(6);
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes

@@ -111,7 +111,11 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
   int64_t low = own_start;
   for (BrokerId id : assignment_.replicas) {
     auto registered = assignment_.registered.find(id);
-    if (id == self_ || registered == assignment_.registered.end()) continue;
+    if (id == self_) continue;
+    if (registered == assignment_.registered.end()) {
+      if (InMaximalSet(id) || state_.eligible.contains(id)) return -1;
+      continue;
+    }
     auto follower = followers_.find(id);
     bool said = follower != followers_.end() && follower->second.czxid == registered->second.czxid;
     low = std::min(low, said ? follower->second.log_start_offset : -1);
@@ -166,7 +170,7 @@ int64_t Leadership::replicated_offset() const {
 }
 
 void Leadership::Advance() {
-  if (under_min_insync() || state_.unused || !assignment_.journaled) return;
+  if (under_min_insync() || !state_.eligible.empty() || state_.unused || !assignment_.journaled) return;
   int64_t offset = replicated_offset();
   // Who has nearly caught up is waited for; else it would run after a moving mark for ever (specification 15.3).
   for (const auto& [id, follower] : followers_) {
@@ -224,7 +228,13 @@ bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
   } else if (state_.isr.size() > 1 && assignment_.replicas.size() > 1 && assignment_.compares_logs) {
     if (synced_offset_ < epoch_start_) return false;
     wanted->alone_at = PositionAt(synced_offset_, epoch_before_);
+    for (const auto& [id, registration] : state_.registrations) {
+      if (id != self_ && Contains(state_.isr, id) && IsReplica(id)) wanted->eligible[id] = registration.log_dir_id;
+    }
+    wanted->eligible_offset = high_watermark_;
   }
+  if (wanted->isr.size() > 1 || assignment_.min_insync_replicas < 2) wanted->eligible.clear();
+  if (wanted->eligible.empty()) wanted->eligible_offset = 0;
   return true;
 }
 
@@ -297,7 +307,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
   }
   DropSlow(leader_end, now, &wanted);
   if (!NoteSoleMember(&wanted)) return std::nullopt;
-  const bool same = wanted.isr.size() == state_.isr.size() &&
+  const bool same = wanted.isr.size() == state_.isr.size() && wanted.eligible == state_.eligible &&
                     std::is_permutation(wanted.isr.begin(), wanted.isr.end(), state_.isr.begin());
   wanted.unused = false;
   return same && !(state_.unused && leader_end > 0) ? std::nullopt : std::optional(std::move(wanted));

@@ -71,8 +71,8 @@ class Leadership {
 
   // ---- what follows ----
   // Everything below is on the disk of every member of the maximal in-sync set: the present one and the one that is
-  // being written. Never goes back. Stands still while fewer than min.insync.replicas are in sync, and while the state
-  // is `unused`: the first record brings a change of that.
+  // being written. Never goes back. Stands still while fewer than min.insync.replicas are in sync, while the state
+  // names eligible replicas (B31), and while it is `unused`: the first record brings a change of that.
   int64_t high_watermark() const { return high_watermark_; }
   // As high_watermark, but moves on with any number in sync: what is below it and above the high watermark has too few
   // copies.
@@ -86,8 +86,8 @@ class Leadership {
   // Whether a consumer at `offset` may be sent to this follower: it accepts consumers, is in sync and has that offset.
   bool CanServe(BrokerId id, int64_t offset) const;
   int64_t epoch_start() const { return epoch_start_; }
-  // The smallest log start of all replicas that are registered, `own_start` among them; -1 while one of them has not
-  // said.
+  // The smallest log start of all replicas that are registered or could be elected, `own_start` among them; -1 while
+  // one of them has not said.
   int64_t low_watermark(int64_t own_start) const;
   // The lowest offset that a follower has yet to fetch; 0 while one has not said. Replicas that are not registered
   // count only `with_offline`.
@@ -147,7 +147,8 @@ class Leadership {
   bool IsSlower(BrokerId id) const { return Contains(assignment_.slow, id) && !Contains(assignment_.slow, self_); }
   // Removes slow replicas from `wanted`, as long as min.insync.replicas stay.
   void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
-  // Sets `alone_at` of `wanted`. False: not yet, because records that an earlier leader committed may not be synced.
+  // Sets `alone_at` and `eligible` of `wanted`. False: not yet, because records that an earlier leader committed may
+  // not be synced.
   bool NoteSoleMember(cluster::PartitionState* wanted) const;
   // `earlier` is the epoch of the records that precede this leadership.
   cluster::LogPosition PositionAt(int64_t offset, LeaderEpoch earlier) const;

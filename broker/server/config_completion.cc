@@ -56,6 +56,8 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteEnsembleSecurity(&raw_));
     ReconcileConsumerGroups();
+    if (raw_.Find("synod.absent.replica.wait.ms") == nullptr)
+      config_.options.absent_replica_wait = config_.session_timeout;
     return CheckTogether();
   }
 

@@ -101,6 +101,7 @@ void AddTopics(BrokerOptions* o, Setters* setters) {
       {"auto.create.topics.enable", Boolean(&o->auto_create_topics)},
       {"delete.topic.enable", Boolean(&o->delete_topics)},
       {"synod.deleted.topic.retention.ms", Millis(&o->deleted_topic_retention, 0)},
+      {"synod.absent.replica.wait.ms", IdleLimit(&o->absent_replica_wait)},
       {"unclean.leader.election.enable", Boolean(&o->unclean_leader_election)},
       {"auto.leader.rebalance.enable", Boolean(&o->auto_leader_rebalance)},
       {"leader.imbalance.check.interval.seconds",

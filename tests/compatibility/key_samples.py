@@ -65,7 +65,7 @@ socket.request.max.bytes=104857600 fetch.max.bytes=57671680 num.partitions=2 def
 auto.create.topics.enable=false delete.topic.enable=false max.broker.partitions=100 unclean.leader.election.enable=false
 auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 synod.log.sync=true replica.lag.time.max.ms=20000
 cordoned.log.dirs=@DIR@ synod.log.dir.slow.ms=8000 synod.log.dir.stall.ms=800 synod.log.dirs.removed=AAAAAAAAAAAAAAAAAAAAAQ
-synod.log.truncated.retention.ms=86400000 synod.log.wal.bytes=67108864
+synod.log.truncated.retention.ms=86400000 synod.log.wal.bytes=67108864 synod.absent.replica.wait.ms=-1
 synod.link.config.dir=/etc/synod/links synod.link.sync.interval.ms=5000 synod.deleted.topic.retention.ms=3600000
 synod.features.hold.back=purged.offset transaction.max.timeout.ms=900000 transactional.id.expiration.ms=100000
 synod.max.transactional.ids=1000 transaction.abort.timed.out.transaction.cleanup.interval.ms=1000 synod.transaction.refuse.late.end=true

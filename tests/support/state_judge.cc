@@ -89,8 +89,10 @@ void StateJudge::SeeElection(const std::string& what, const PartitionState& befo
     begun_anew_ += Contains(before.isr, now.leader) ? 0 : 1;
     return;
   }
-  // An outdated sole member may be replaced (B26). Whoever knows the logs judges that.
-  if (before.leader == kNoBroker && before.alone_at.offset > 0 && now.isr.size() == 1 && now.isr != before.isr) return;
+  // A comparison of logs may choose any replica (B26, B31). Whoever knows the logs judges that.
+  const bool compared = now.alone_at.offset > 0 || !now.eligible.empty() || now.unclean_epoch == now.leader_epoch ||
+                        before.eligible.contains(now.leader);
+  if (before.leader == kNoBroker && now.isr == std::vector{now.leader} && compared) return;
   for (const BrokerId id : now.isr) {
     const std::string who = absl::StrCat(what, ": ", id.value());
     Expect(Contains(before.isr, id), who + " was not in sync");

@@ -3,12 +3,29 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/recovery_codec.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
+namespace {
+
+// Where the epochs before the last one end, newest first, as far as that is above `high_watermark`.
+std::vector<cluster::LogPosition> EarlierEpochs(const log::PartitionLog& log, int64_t high_watermark) {
+  constexpr size_t kMaxEpochs = 3;
+  std::vector<cluster::LogPosition> ends;
+  for (LeaderEpoch epoch = log.last_epoch(); epoch.value() > 0 && ends.size() < kMaxEpochs;) {
+    const int64_t end = log.EndOfEpoch(LeaderEpoch(epoch.value() - 1)).end_offset;
+    if (end <= high_watermark) break;
+    epoch = log.EpochAt(end - 1);
+    ends.push_back({epoch, end});
+  }
+  return ends;
+}
+
+}  // namespace
 
 LostHistory::LostHistory(Parts parts)
     : parts_(std::move(parts)),
@@ -73,6 +90,9 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->last_epoch = partition->log()->last_epoch();
     report->end_offset = partition->log()->end_offset();
     report->damaged = partition->log()->damaged_from() >= 0;
+    report->high_watermark = partition->high_watermark();
+    report->start_offset = partition->log()->start_offset();
+    report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
     return;
   }
   for (const auto& directory : *parts_.directories) {

@@ -35,7 +35,9 @@ void RecoveryReporter::OnImage(const cluster::ImageDelta& delta) {
   }
   if (!delta.features && delta.brokers.empty()) return;
   const bool compares_logs = cluster::IsInForce(image, cluster::kLogComparisonFeature);
-  if (std::exchange(compares_logs_, compares_logs) != compares_logs) ExamineAll();
+  const cluster::BrokerInfo* const self = image.broker(parts_.self);
+  const int64_t compares_as = compares_logs && self != nullptr ? self->registration.czxid : 0;
+  if (std::exchange(compares_as_, compares_as) != compares_as) ExamineAll();
 }
 
 void RecoveryReporter::ExamineAll() {
@@ -100,16 +102,16 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     parts_.describe(partition, topic->id, &replica);
     // A log that is not open may still exist. One that is missing is marked in the state (B10).
     if (trusted && replica.end_offset < 0) replica.damaged = true;
+    if (!trusted) replica = {replica.entry, replica.last_epoch, replica.end_offset, replica.damaged};
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }
   return needed ? std::optional(std::move(report)) : std::nullopt;
 }
 
 bool RecoveryReporter::IsAskedToCompare(const TopicPartition& name) const {
-  if (!cluster::AwaitsComparison(*parts_.image, name)) return false;
-  const cluster::PartitionInfo& info = *parts_.image->partition(name);
-  return Contains(info.state->isr, parts_.self) ||
-         (info.state->isr.size() == 1 && Contains(info.replicas, parts_.self));
+  const cluster::BrokerInfo* const self = parts_.image->broker(parts_.self);
+  return self != nullptr && cluster::AwaitsComparison(*parts_.image, name) &&
+         cluster::ReportsItsLog(*parts_.image->partition(name), *self);
 }
 
 bool RecoveryReporter::HasUntrustedPartition(const std::string& topic) const {

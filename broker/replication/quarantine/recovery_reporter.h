@@ -69,7 +69,7 @@ class RecoveryReporter {
   int64_t newest_state_zxid_ = 0;  // of all states that images have shown; it can be ahead of an image's own zxid
   int64_t written_zxid_ = 0;
   bool busy_ = false;
-  bool compares_logs_ = false;  // the feature was in force in the last image
+  int64_t compares_as_ = 0;  // its czxid in the last image; 0: none, or the feature was not in force
   TaskScope scope_;
 };
 

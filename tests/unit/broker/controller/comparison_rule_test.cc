@@ -10,6 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/features.h"
+#include "broker/cluster/log_comparison.h"
+#include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/controller/election.h"
 #include "broker/controller/state_change.h"
@@ -35,14 +38,26 @@ class ComparisonRuleTest : public ::testing::Test {
   void Register(int32_t id, const char* disk = "disk") {
     brokers_[BrokerId(id)].id = BrokerId(id);
     brokers_[BrokerId(id)].registration = {100 + id, disk};
+    brokers_[BrokerId(id)].features = cluster::SupportedFeatures();
   }
   void Return(int32_t id, int32_t epoch, int64_t end, bool damaged = false) {
     Register(id);
     reports_[BrokerId(id)] = &(logs_[id] = {{}, LeaderEpoch(epoch), end, damaged});
   }
+  void MakeEligible(int32_t id, int64_t high_watermark) {
+    state().eligible[BrokerId(id)] = "disk";
+    state().eligible_offset = high_watermark;
+  }
+  Comparison Compare(bool unclean = false) {
+    return *CompareLogs(partition_, reports_, brokers_, {}, unclean, absence_);
+  }
+  cluster::PartitionState Elected(bool unclean = false) {
+    return StateAfter(Compare(unclean), partition_, reports_, brokers_, {.compare_logs = true});
+  }
   // The brokers that may lead, or those that are waited for.
   std::string Outcome(const std::vector<BrokerId>& without = {}, bool unclean = false) {
-    const std::optional<Comparison> comparison = CompareLogs(partition_, reports_, brokers_, without, unclean);
+    const std::optional<Comparison> comparison =
+        CompareLogs(partition_, reports_, brokers_, without, unclean, absence_);
     if (!comparison.has_value()) return "no member";
     std::string text = comparison->current.empty() ? "" : ToString(comparison->current);
     for (const auto& [id, reason] : comparison->waits_for) text += std::to_string(id.value()) + " " + reason + ";";
@@ -56,6 +71,7 @@ class ComparisonRuleTest : public ::testing::Test {
   Brokers brokers_;
   std::map<int32_t, cluster::ReplicaReport> logs_;
   ReplicaReports reports_;
+  Absence absence_ = Absence::kAwaitedForEver;
 };
 
 TEST_F(ComparisonRuleTest, B26OneRestartedMemberWaitsAndTwoNeedNoThird) {
@@ -144,6 +160,107 @@ TEST_F(ComparisonRuleTest, B26AnOutdatedSoleMemberIsReplaced) {
   EXPECT_FALSE(IsUncleanElection(partition_, next));
   EXPECT_THAT(DescribeStateChange({"t", 0}, partition_, next, brokers_).at(0).kind,
               ::testing::HasSubstr("the log of broker 1 is outdated"));
+}
+
+TEST_F(ComparisonRuleTest, B31AnAbsentMemberIsAwaitedBrieflyOnceHalfOfTheReplicasRun) {
+  absence_ = Absence::kAwaited;
+  state().isr = {BrokerId(2), BrokerId(3)};
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  Return(1, 5, 40);
+  EXPECT_EQ(Outcome(), "3 " + std::string(cluster::kAwaitedBriefly) + ";");
+  absence_ = Absence::kWaitIsOver;
+  EXPECT_EQ(Outcome(), "[2]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNone);
+  EXPECT_EQ(Elected().unclean_epoch, LeaderEpoch(10));
+  absence_ = Absence::kAwaitedForEver;
+  EXPECT_EQ(Outcome(), "3 is offline;");
+}
+
+TEST_F(ComparisonRuleTest, B31AReplicaThatWasOutOfSyncWinsOnlyIfItHasAllOfTheMembersLog) {
+  absence_ = Absence::kWaitIsOver;
+  state().isr = {BrokerId(2), BrokerId(3)};
+  Return(2, 5, 60);
+  Return(1, 6, 70);
+  logs_[1].high_watermark = 40;
+  logs_[1].earlier_epochs = {{LeaderEpoch(5), 55}};
+  EXPECT_EQ(Outcome(), "[2]");
+  logs_[1].earlier_epochs = {{LeaderEpoch(5), 60}};
+  EXPECT_EQ(Outcome(), "[1]");
+  EXPECT_THAT(Elected().eligible, ::testing::SizeIs(2));
+  logs_[2].start_offset = 10;
+  EXPECT_EQ(Outcome(), "[2]") << "broker 1 missed a deletion";
+}
+
+TEST_F(ComparisonRuleTest, B31AMemberThatIsKnownToBeOutdatedIsNotElectedByWaiting) {
+  absence_ = Absence::kWaitIsOver;
+  state().isr = {BrokerId(2), BrokerId(3)};
+  Return(2, 5, 40);
+  Return(1, 5, 50);
+  logs_[1].high_watermark = 41;
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  EXPECT_EQ(Outcome({BrokerId(3)}), "[1]");
+  EXPECT_EQ(Compare(/*unclean=*/true).loss, Comparison::Loss::kNoCompleteLogIsKnown);
+}
+
+TEST_F(ComparisonRuleTest, B31AnEligibleReplicaReplacesTheSoleMember) {
+  absence_ = Absence::kAwaited;
+  LeaveAlone(3, 5, 60);
+  MakeEligible(2, 50);
+  Return(1, 5, 20);
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "[2]") << "the position proves it";
+  Return(2, 5, 55);
+  EXPECT_TRUE(Compare().depends_on_wait);
+  absence_ = Absence::kWaitIsOver;
+  const cluster::PartitionState next = Elected();
+  EXPECT_THAT(next.isr, ::testing::ElementsAre(BrokerId(2)));
+  EXPECT_EQ(next.alone_at, (cluster::LogPosition{LeaderEpoch(5), 55}));
+  EXPECT_THAT(next.eligible, ::testing::ElementsAre(::testing::Key(BrokerId(3))));
+  EXPECT_FALSE(IsUncleanElection(partition_, next));
+  Return(2, 5, 49);
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  absence_ = Absence::kAwaitedForEver;
+  Return(2, 5, 55);
+  Return(3, -1, 0);
+  Register(3, "new disk");
+  EXPECT_EQ(Outcome(), "[2]");
+}
+
+TEST_F(ComparisonRuleTest, B31WithoutAnEligibleReplicaAnUncleanElectionTakesTheMostRecentLog) {
+  absence_ = Absence::kWaitIsOver;
+  LeaveAlone(3, 5, 60);
+  Return(1, 5, 20);
+  Return(3, -1, 0);
+  Register(3, "new disk");
+  Register(2);
+  EXPECT_EQ(Outcome({}, /*unclean=*/true), "2 has not reported;");
+  Return(2, 5, 60);
+  EXPECT_EQ(Outcome(), "3 has lost its log;");
+  EXPECT_EQ(Outcome({BrokerId(3)}), "[2]");
+  EXPECT_TRUE(IsUncleanElection(partition_, Elected(/*unclean=*/true)));
+  EXPECT_EQ(Elected(/*unclean=*/true).leader, BrokerId(2));
+}
+
+TEST_F(ComparisonRuleTest, B31ALeaderOfAnOlderReleaseEndsTheEligibility) {
+  LeaveAlone(1, 5, 60);
+  MakeEligible(2, 50);
+  Return(1, 5, 60);
+  EXPECT_EQ(Elected().eligible, state().eligible);
+  brokers_[BrokerId(1)].features.clear();
+  EXPECT_THAT(Elected().eligible, ::testing::IsEmpty());
+}
+
+TEST_F(ComparisonRuleTest, EligibleReplicasAndTheDetailsOfAReportAreStored) {
+  LeaveAlone(1, 5, 60);
+  MakeEligible(2, 50);
+  state().unclean_epoch = LeaderEpoch(3);
+  state().unclean_accepted = true;
+  EXPECT_EQ(*cluster::DecodePartitionState(cluster::EncodePartitionState(state()), 0), state());
+  cluster::RecoveryReport report;
+  report.partitions[0] = {{}, LeaderEpoch(6), 70, false, 40, 10, {{LeaderEpoch(5), 55}, {LeaderEpoch(2), 45}}};
+  report.partitions[1] = {{}, LeaderEpoch(6), 70, false};
+  EXPECT_EQ(*cluster::DecodeRecoveryReport(cluster::EncodeRecoveryReport(report)), report);
 }
 
 TEST_F(ComparisonRuleTest, B26ASoleReplicaLeadsAtOnce) {

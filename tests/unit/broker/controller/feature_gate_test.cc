@@ -27,7 +27,7 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
   EXPECT_FALSE(cluster.ensemble.Get("/synod/features").has_value());
   EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
   EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data,
-            R"({"version":1,"enabled":["consumer.groups","log.dirs","purged.offset","topic.links",)"
+            R"({"version":1,"enabled":["consumer.groups","eligible.replicas","log.dirs","purged.offset","topic.links",)"
             R"("topic.undelete","transactions"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }

@@ -82,6 +82,28 @@ TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItW
   EXPECT_EQ(leadership.BeginChange(120, At(2))->alone_at, cluster::LogPosition());
 }
 
+TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
+  assignment_.compares_logs = true;
+  assignment_.min_insync_replicas = 2;
+  assignment_.registered.erase(kN);
+  assignment_.registered.erase(kK);
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
+  const std::optional<cluster::PartitionState> alone = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(alone), Ids{kLeader});
+  EXPECT_TRUE(alone->eligible.contains(kN));
+  EXPECT_EQ(alone->eligible_offset, 90);
+  leadership.OnChangeDone(7, 8);
+  EXPECT_EQ(leadership.low_watermark(50), -1);
+
+  assignment_.min_insync_replicas = 1;
+  leadership.SetAssignment(assignment_);
+  EXPECT_TRUE(leadership.BeginChange(100, At(2))->eligible.empty());
+  EXPECT_EQ(leadership.high_watermark(), 90);
+  leadership.OnChangeDone(8, 9);
+  EXPECT_EQ(leadership.high_watermark(), 100);
+  EXPECT_EQ(leadership.low_watermark(50), 50);
+}
+
 TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
   assignment_.compares_logs = true;
   Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
