@@ -63,6 +63,8 @@ std::string ExamplePathOf(cluster::ImagePath::Kind kind) {
       return cluster::RecoveryStatusPath("t");
     case kQuarantineReport:
       return cluster::QuarantineReportPath(broker, id);
+    case kLoss:
+      return cluster::LossPath("0123456789ab");
   }
   return "";
 }
