@@ -49,6 +49,11 @@ void Administrator::Create(const std::string& topic, int32_t partitions, int16_t
                                  {"min.cleanable.dirty.ratio", "0.01"}};
   }
   if (topic == kExpiringTopic) request.topics[0].configs = {{"retention.bytes", "4000"}, {"segment.bytes", "2000"}};
+  if (topic == kTrimmedTopic) {
+    request.topics[0].configs = {{"retention.bytes", absl::StrCat(kTrimmedRetentionBytes)},
+                                 {"segment.bytes", absl::StrCat(kTrimmedSegmentBytes)}};
+  }
+  if (topic == kUncleanTopic) request.topics[0].configs = {{"unclean.leader.election.enable", "true"}};
   request.timeout_ms = 2000;
   Ask(request, 5, [=, this](const CreateTopicsResponse* answer) {
     const auto error =
@@ -107,6 +112,15 @@ void Administrator::Move() {
       return;
     ++(cancels ? counts_.canceled : counts_.moved);
   });
+}
+
+void Administrator::ElectUnclean(const broker::TopicPartition& partition, NodeNumber through) {
+  ElectLeadersRequest request;
+  request.election_type = 1;
+  request.topic_partitions = {{partition.topic, {partition.partition}}};
+  request.timeout_ms = 2000;
+  client_.calls().Call(through, client_.calls().IdleLane(through, kWorkLane), request, 1, absl::Seconds(3),
+                       [](const absl::StatusOr<const ElectLeadersResponse*>&) {});
 }
 
 void Administrator::Elect() {

@@ -24,6 +24,8 @@ class Administrator {
                 std::string passing);
   // Until it is there.
   void Create(const std::string& topic, int32_t partitions, int16_t replicas);
+  // Asks the broker `through` once.
+  void ElectUnclean(const broker::TopicPartition& partition, NodeNumber through);
   void Start() { Meddle(); }
   void Stop() { stopped_ = true; }
   const Counts& counts() const { return counts_; }

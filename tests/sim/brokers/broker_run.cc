@@ -1,29 +1,30 @@
 #include "tests/sim/brokers/broker_run.h"
 
 #include <algorithm>
-#include <csignal>
-#include <cstdio>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/administrator.h"
+#include "tests/sim/brokers/cluster_outage.h"
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
 #include "tests/sim/brokers/groups/workload.h"
 #include "tests/sim/brokers/links/second_site.h"
+#include "tests/sim/brokers/loss_checker.h"
+#include "tests/sim/brokers/loss_run.h"
 #include "tests/sim/brokers/memory_below.h"
-#include "tests/sim/brokers/offset_path.h"
 #include "tests/sim/brokers/producer.h"
-#include "tests/sim/brokers/synod_below.h"
+#include "tests/sim/brokers/run_parts.h"
 #include "tests/sim/brokers/tenant.h"
+#include "tests/sim/brokers/topic_removals.h"
 #include "tests/sim/brokers/transactions/topics.h"
 #include "tests/sim/brokers/transactions/workload.h"
+#include "tests/sim/brokers/trimmed_topic.h"
 
 namespace synod::sim {
 namespace {
@@ -35,7 +36,6 @@ constexpr absl::Duration kFaultPhase = absl::Seconds(12);
 constexpr absl::Duration kSettlePhase = absl::Seconds(60);
 constexpr int kMembers = 3;
 constexpr NodeNumber kFirstClient = 100;
-constexpr char kRemovedTopic[] = "beta";  // whose znodes somebody removes and restores at the end
 
 broker::BrokerOptions Options(Random* random) {
   broker::BrokerOptions options;
@@ -61,29 +61,6 @@ broker::BrokerOptions Options(Random* random) {
   return options;
 }
 
-// Every other seed stands on a simulated Synod ensemble, the others on one in memory, which is faster and has worse
-// manners. Half of those also restore it from backups.
-std::unique_ptr<EnsembleBelow> MakeBelow(uint64_t seed, World* world) {
-  if (seed % 2 == 0) return std::make_unique<SynodBelow>(world);
-  return std::make_unique<MemoryBelow>(world);
-}
-
-// A broken invariant aborts the process. While this object lives, the message then also says when.
-class AbortNotice {
- public:
-  explicit AbortNotice(const World* world) : before_(std::signal(SIGABRT, &Print)) { running = world; }
-  AbortNotice(const AbortNotice&) = delete;
-  ~AbortNotice() { std::signal(SIGABRT, before_); }
-
- private:
-  static void Print(int) {
-    std::fprintf(stderr, "  in event %lu, at %.6f s\n", running->events(), absl::ToDoubleSeconds(running->now()));
-  }
-
-  static inline const World* running = nullptr;
-  void (*const before_)(int);
-};
-
 class Cluster {
  public:
   Cluster(const RunOptions& options, bool hide_restores, bool linked = false)
@@ -95,16 +72,20 @@ class Cluster {
         judge_(&world_, below_.get(), &brokers_, &truth_),
         plan_(options.seed, options.faults, options.on_fault),
         faults_(&world_, &network_, below_.get(), &judge_, &brokers_, &plan_, &counts_,
-                [this](const std::string& what) { Say(what); }) {
+                std::bind_front(&RunLoop::Say, &loop_)) {
     const int brokers = options.machines != 0 ? options.machines : static_cast<int>(random_.Between(3, 5));
-    below_->Observe([this](const std::vector<broker::cluster::ZnodeChange>& changes) { BackUp(changes); });
     if (options.seed % 4 == 1) {
       restores_ = std::make_unique<Restores>(static_cast<MemoryBelow*>(below_.get())->ensemble(), &judge_, &counts_,
                                              hide_restores);
       faults_.AddRestores(restores_.get());
+      losses_.ExpectRestores();
     }
     broker::BrokerOptions common = Options(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
+    // An absent plus an outdated replica may lose records, which only loss_run.h allows.
+    common.absent_replica_wait =
+        faults_.outdates() ? absl::InfiniteDuration() : absl::Milliseconds(random_.Between(500, 4000));
+    facts_.set_absent_wait(common.absent_replica_wait);
     common.deleted_topic_retention = absl::Seconds(2) * (options.seed % 3);
     // On both kinds of ensemble, and without restores, which take acknowledged ACLs back.
     common.authorizer = options.seed % 16 == 6 || options.seed % 16 == 7;
@@ -136,6 +117,10 @@ class Cluster {
                                    &counts_, common.transaction_sweep_interval});
     groups_ = std::make_unique<GroupWorkload>(&world_, &network_, NextClient(), brokers,
                                               tenant_ != nullptr ? tenant_->client() : nullptr, &group_checker_);
+    if (!linked) trimmed_ = std::make_unique<TrimmedTopic>(parts_, NextClient(), absl::Milliseconds(1000));
+    // A recovery after a restore waits for every broker that may have led (K12), and so does release 0.4's election.
+    if (!linked && restores_ == nullptr && options.seed % 7 != 0 && options.seed % 3 == 2)
+      outage_ = std::make_unique<ClusterOutage>(parts_, &facts_);
     if (linked) {
       second_site_ = std::make_unique<SecondSite>(SecondSite::Parts{options.seed,
                                                                     &world_,
@@ -144,7 +129,7 @@ class Cluster {
                                                                     restores_ != nullptr,
                                                                     common,
                                                                     &counts_,
-                                                                    std::bind_front(&Cluster::Say, this),
+                                                                    std::bind_front(&RunLoop::Say, &loop_),
                                                                     std::bind_front(&Cluster::AwaitSecondSite, this)});
     }
     if (restores_ == nullptr) return;
@@ -161,14 +146,17 @@ class Cluster {
     admin_->Create("table", 1, 3);
     admin_->Create(kLedgerTopic, 1, 3);
     admin_->Create(kBalancesTopic, 1, 3);
-    StepUntil(kBeginPhase, [this] { return judge_.topics_born() == 5 && judge_.Unsettled().empty(); });
-    if (failure_.empty() && !judge_.Unsettled().empty()) Fail("it does not begin: " + judge_.Unsettled());
-    if (second_site_ != nullptr && failure_.empty()) second_site_->Start();
+    if (trimmed_ != nullptr) admin_->Create(kTrimmedTopic, 1, 3);
+    loop_.Await(kBeginPhase, "it does not begin", [this] {
+      return judge_.topics_born() < (trimmed_ == nullptr ? 5u : 6u) ? "a topic is missing" : judge_.Unsettled();
+    });
+    if (second_site_ != nullptr && loop_.ok()) second_site_->Start();
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
+    if (trimmed_ != nullptr) trimmed_->Start();
     groups_->Start();
-    if (failure_.empty()) transactions_->Start();
+    if (loop_.ok()) transactions_->Start();
     if (tenant_ != nullptr) tenant_->Start();
     if (restores_ != nullptr) restores_->BackUp();
     // The first backup has no transactions.
@@ -176,21 +164,11 @@ class Cluster {
       world_.At(absl::Milliseconds(random_.Between(200, 1000)), [this] { restores_->BackUp(); });
     faults_.Begin();
     LoseMembers();
-    StepUntil(kFaultPhase, nullptr);
-    Calm();
-    StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
-    // A power cut can take the replicas of followers that never synced. No acknowledged record may be lost by this.
-    while (failure_.empty() && !WhyNotQuiet().empty() && faults_.GiveUpCorruptLastCopy())
-      StepUntil(kSettlePhase, [this] { return WhyNotQuiet().empty(); });
-    if (failure_.empty() && !WhyNotQuiet().empty()) Fail("not quiet long after the faults ended: " + WhyNotQuiet());
-    if (failure_.empty()) judge_.JudgeLogs();
-    if (failure_.empty()) transactions_->Finish();
-    groups_->Stop();
-    if (tenant_ != nullptr) JudgeAcls();
-    LookForViolations();
-    if (failure_.empty() && second_site_ != nullptr) second_site_->Finish();
-    if (failure_.empty() && restores_ == nullptr && second_site_ == nullptr) RemoveAndRestoreZnodes();
-    if (failure_.empty() && options_.seed % 4 == 3 && second_site_ == nullptr) DeleteAndRelabel();
+    if (outage_ == nullptr) {
+      loop_.StepUntil(kFaultPhase, nullptr);
+      Calm();
+    }
+    if (outage_ == nullptr || LoseMinority()) Finish();
     LookForViolations();
     return Result();
   }
@@ -211,43 +189,19 @@ class Cluster {
 
   // ---- driving ----
 
-  void StepUntil(absl::Duration within, const std::function<bool()>& done) {
-    const absl::Duration end = world_.now() + within;
-    int since_look = 0;
-    while (failure_.empty() && world_.now() < end && world_.Step()) {
-      faults_.LookAfter();
-      LookForViolations();
-      if (done != nullptr && ++since_look >= 200) {
-        since_look = 0;
-        if (done()) return;
-      }
-    }
+  void AfterEvent() {
+    faults_.LookAfter();
+    LookForViolations();
   }
 
   bool AwaitSecondSite(const std::function<std::string()>& why_not) {
-    std::string why = "nothing happens";
-    StepUntil(kSettlePhase, [&] { return (why = why_not()).empty(); });
-    if (!why.empty()) Fail("second site: " + why);
-    return failure_.empty();
+    return loop_.Await(kSettlePhase, "second site", why_not);
   }
 
   void LookForViolations() {
     if (const std::string why = second_site_ == nullptr ? "" : second_site_->LookAfter(); !why.empty())
-      Fail("second site: " + why);
-    if (!judge_.violation().empty()) Fail(judge_.violation());
-    if (!truth_.violation().empty()) Fail(truth_.violation());
-    if (!below_->Violation().empty()) Fail(below_->Violation());
-    for (const auto& broker : brokers_) {
-      if (broker->fatal().has_value()) Fail(*broker->fatal());
-    }
-  }
-
-  void Fail(const std::string& why) {
-    if (failure_.empty()) failure_ = absl::StrCat("at ", absl::FormatDuration(world_.now()), ": ", why);
-  }
-
-  void Say(const std::string& what) {
-    if (options_.verbose) std::fprintf(stderr, "%10.6f %s\n", absl::ToDoubleSeconds(world_.now()), what.c_str());
+      loop_.Fail("second site: " + why);
+    FailOnViolation(parts_);
   }
 
   void LoseMembers() {
@@ -261,11 +215,72 @@ class Cluster {
 
   // ---- the end ----
 
+  // Some machines are lost while the faults go on, or in an outage after them. No operator helps the others.
+  // False: the run ends here, because some partitions wait for machines that never return.
+  bool LoseMinority() {
+    if (random_.OneIn(3)) {
+      loop_.StepUntil(kFaultPhase / 2, nullptr);
+      outage_->StopMinority();
+      loop_.StepUntil(kFaultPhase / 2, nullptr);
+    } else {
+      loop_.StepUntil(kFaultPhase * 2 / 3, nullptr);
+      faults_.End();
+      loop_.StepUntil(absl::Milliseconds(random_.Below(1500)), nullptr);
+      outage_->StopAll();
+      outage_->StartAll(/*but_a_minority=*/true);
+    }
+    Calm();
+    const bool all_serve = outage_->AwaitProgress(kSettlePhase, /*with_writes=*/false);
+    if (random_.OneIn(all_serve ? 5 : 2)) {
+      outage_->StartAbsent();
+      return true;
+    }
+    ++counts_["minorities that never returned"];
+    counts_["workloads finished without a minority"] += all_serve ? 1 : 0;
+    if (!all_serve) outage_->JudgeServingLogs(kSettlePhase);
+    return all_serve;
+  }
+
+  void Finish() {
+    const auto quiet = [this] { return WhyNotQuiet().empty(); };
+    loop_.StepUntil(kSettlePhase, quiet);
+    // A power cut can take the replicas of followers that never synced. No acknowledged record may be lost by this.
+    while (loop_.ok() && !quiet()) {
+      const std::optional<TopicPartition> given_up = faults_.GiveUpCorruptLastCopy();
+      if (!given_up.has_value()) return loop_.Fail("not quiet long after the faults ended: " + WhyNotQuiet());
+      if (!losses_.Find(*given_up, broker::cluster::kCorruptRecordsLoss).has_value())
+        return loop_.Fail("the corrupt last copy of " + given_up->ToString() + " is not reported (B32)");
+      loop_.StepUntil(kSettlePhase, quiet);
+    }
+    if (loop_.ok()) judge_.JudgeLogs();
+    if (restores_ != nullptr) loop_.Fail(restores_->WrongRollbackReports());
+    if (loop_.ok()) transactions_->Finish();
+    groups_->Stop();
+    if (tenant_ != nullptr) JudgeAcls();
+    LookForViolations();
+    if (loop_.ok() && second_site_ != nullptr) second_site_->Finish();
+    if (restores_ == nullptr && second_site_ == nullptr && (outage_ == nullptr || !outage_->has_absent()))
+      RemoveTopic();
+  }
+
+  void RemoveTopic() {
+    for (const auto& member : members_) member->Die(absl::Hours(1));
+    losses_.ExpectVanished(kRemovedTopic);
+    if (loop_.ok()) removals_.RemoveAndRestoreZnodes();
+    loop_.Await(kBeginPhase, "records went to quarantine", [this] {
+      const TopicPartition partition{kRemovedTopic, 0};
+      const bool reported = losses_.Find(partition, broker::cluster::kTopicVanishedLoss).has_value();
+      return reported || truth_.acknowledged_end(partition) == 0 ? "" : "that is not reported (B32)";
+    });
+    if (loop_.ok() && options_.seed % 4 == 3) removals_.DeleteAndRelabel();
+  }
+
   void Calm() {
     calm_ = true;
     faults_.End();
     if (second_site_ != nullptr) second_site_->Calm();
     admin_->Stop();
+    if (trimmed_ != nullptr) trimmed_->Stop();
     transactions_->Calm();
     groups_->Calm();
     if (tenant_ != nullptr) tenant_->Stop();
@@ -274,9 +289,8 @@ class Cluster {
 
   void JudgeAcls() {
     const auto znode = below_->Get("/kafka-acl/Topic/beta");
-    for (const std::string& why : {tenant_->violation(), tenant_->LostEntry(znode.has_value() ? znode->data : "")}) {
-      if (!why.empty()) Fail(why);
-    }
+    loop_.Fail(tenant_->violation());
+    loop_.Fail(tenant_->LostEntry(znode.has_value() ? znode->data : ""));
     counts_["ACL changes"] += tenant_->changes();
     counts_["fetches allowed by ACLs"] += tenant_->allowed();
     counts_["fetches denied"] += tenant_->denied();
@@ -287,7 +301,7 @@ class Cluster {
     // The topic was deleted after the backup, and only some of its replicas were erased.
     restores_->GiveUpOnLostLogs("gone", [](int32_t) { return true; });
     // The last leader's log is empty, and another replica has records that were never committed.
-    for (const char* const topic : {"alpha", "beta", "table", kLedgerTopic, kBalancesTopic})
+    for (const char* const topic : {"alpha", "beta", "table", kLedgerTopic, kBalancesTopic, kTrimmedTopic})
       restores_->GiveUpOnLostLogs(topic, [&](int32_t index) { return truth_.acknowledged_end({topic, index}) == 0; });
   }
 
@@ -299,6 +313,7 @@ class Cluster {
       if (!producer->Idle()) return producer->ToString();
     }
     if (const std::string why = judge_.Unsettled(); !why.empty()) return why;
+    if (std::string why = trimmed_ == nullptr ? "" : trimmed_->WhyNotQuiet(); !why.empty()) return why;
     if (restores_ == nullptr && judge_.Quarantined() > 0)
       return "a replica of a topic that was deleted in order is in quarantine (B9)";
     if (std::string why = transactions_->WhyNotQuiet(); !why.empty()) return why;
@@ -310,101 +325,9 @@ class Cluster {
       read += member->reading().size();
     }
     for (const auto& broker : brokers_) {
-      if (std::string why = broker->UnsettledDirectory(); !why.empty()) return why;
+      if (std::string why = broker->powered() ? broker->UnsettledDirectory() : ""; !why.empty()) return why;
     }
     return read == steady_.size() ? judge_.Damaged() : "the group reads not each partition once";
-  }
-
-  // ---- znodes that somebody removes (B9) ----
-
-  void BackUp(const std::vector<broker::cluster::ZnodeChange>& changes) {
-    for (const broker::cluster::ZnodeChange& change : changes) {
-      if (change.data.has_value() && broker::cluster::ParseImagePath(change.path).name == kRemovedTopic)
-        backup_[change.path] = *change.data;
-    }
-  }
-
-  // Through the session of a broker, which a disk fault that was set earlier may still end.
-  void CommitAsOperator(const std::vector<broker::cluster::Write>& writes, const std::function<bool()>& done) {
-    for (int attempt = 0; attempt < 5 && failure_.empty() && !done(); ++attempt) {
-      if (EnsembleSession* session = brokers_.front()->session())
-        session->store()->Commit(writes, [](const broker::cluster::WriteOutcome&) {});
-      StepUntil(kBeginPhase, done);
-    }
-  }
-
-  // One broker is down when the znodes disappear, or restarts while they are missing. No record or offset may be lost.
-  void RemoveAndRestoreZnodes() {
-    namespace cluster = broker::cluster;
-    for (const auto& member : members_) member->Die(absl::Hours(1));
-    for (const auto& broker : brokers_) broker->RememberHeld();
-    const std::string path = cluster::TopicPath(kRemovedTopic);
-    const std::string offset_path = GroupOffsetPath("readers", {kRemovedTopic, 0});
-    const bool has_offset = below_->Get(offset_path).has_value();
-    size_t replicas = 0;
-    const cluster::TopicInfo topic = *cluster::DecodeTopic(backup_.at(path));
-    for (const cluster::PartitionInfo& partition : topic.partitions) replicas += partition.replicas.size();
-    SimBroker& restarted = *brokers_[1 + random_.Below(brokers_.size() - 1)];
-    Say(absl::StrCat("the znodes of ", kRemovedTopic, " are removed, and broker ", restarted.id(), " restarts"));
-    if (random_.OneIn(2)) restarted.Crash(CrashKind::kAny);
-    CommitAsOperator({cluster::Write::DeleteTree(path)}, [&] { return !below_->Get(path).has_value(); });
-    restarted.Crash(CrashKind::kAny);
-    restarted.Start();
-    StepUntil(kSettlePhase, [&] { return judge_.Quarantined() == replicas; });
-    if (judge_.Quarantined() != replicas) return Fail("replicas whose znodes were removed are not in quarantine (B9)");
-    counts_["replicas quarantined"] += replicas;
-    std::vector<cluster::Write> writes;
-    for (const auto& [znode, data] : backup_) {
-      writes.push_back(cluster::Write::Put(znode, data));
-      writes.back().make_parents = true;
-      if (auto state = cluster::DecodePartitionState(data, 0); state.ok()) {
-        state->leader_epoch = state->leader_epoch + 1;
-        writes.back().data = cluster::EncodePartitionState(*state);
-      }
-    }
-    const auto back = [&] {
-      return below_->Get(path).has_value() && judge_.Unsettled().empty() && judge_.Damaged().empty();
-    };
-    CommitAsOperator(writes, [&] { return below_->Get(path).has_value(); });
-    StepUntil(kSettlePhase, back);
-    if (!back()) return Fail("the topic does not return from quarantine (B9): " + judge_.Unsettled());
-    if (has_offset && !below_->Get(offset_path).has_value()) return Fail("offsets went with the topic's znodes (B9)");
-    judge_.JudgeLogs();
-  }
-
-  // The brokers' part of `synod topic undelete`, with a power cut. Every replica must keep its records (B30).
-  void DeleteAndRelabel() {
-    namespace cluster = broker::cluster;
-    const std::string path = cluster::TopicPath(kRemovedTopic);
-    const cluster::TopicInfo topic = *cluster::DecodeTopic(below_->Get(path)->data);
-    cluster::Tombstone tombstone{kRemovedTopic, INT64_MAX / 2, cluster::KeptTopic{INT64_MAX, 1}};
-    const auto store = [&](std::vector<cluster::Write> writes) {
-      const cluster::Write write = {.kind = cluster::Write::Kind::kPut,
-                                    .path = cluster::TombstonePath(topic.id),
-                                    .data = cluster::EncodeTombstone(tombstone),
-                                    .make_parents = true};
-      writes.push_back(write);
-      CommitAsOperator(writes, [&] { return below_->Get(write.path) && below_->Get(write.path)->data == write.data; });
-    };
-    store({cluster::Write::DeleteTree(path)});
-    StepUntil(absl::Seconds(1), nullptr);
-    tombstone.kept->new_id = broker::TopicId{{1}};
-    tombstone.kept->new_name = "undeleted";
-    store({});
-    SimBroker& restarted = *brokers_[random_.Below(brokers_.size())];
-    restarted.Crash(CrashKind::kAny);
-    restarted.Start();
-    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
-      for (const broker::BrokerId id : topic.partitions[i].replicas) {
-        const auto kept = [&] {
-          return brokers_[id.value() - 1]->HeldEnd(broker::TopicId{{1}}, i) >=
-                 truth_.acknowledged_end({kRemovedTopic, i});
-        };
-        if (!kept()) StepUntil(kSettlePhase, kept);
-        if (!kept()) return Fail("a replica of a deleted topic has not kept its records (B30)");
-        ++counts_["replicas undeleted"];
-      }
-    }
   }
 
   RunResult Result() {
@@ -444,12 +367,12 @@ class Cluster {
     add("controllers", restores_ == nullptr ? static_cast<uint64_t>(judge_.states().controller_epoch()) : 0);
     add("group slots moved", judge_.states().slot_moves());
     counts_["simulated seconds"] += static_cast<uint64_t>(absl::ToInt64Seconds(world_.now()));
-    return {failure_, counts_, world_.events(), world_.trace(), plan_.struck()};
+    return {loop_.failure(), counts_, world_.events(), world_.trace(), plan_.struck()};
   }
 
   const RunOptions options_;
   World world_;
-  const AbortNotice abort_notice_{&world_};
+  RunLoop loop_{&world_, options_.verbose, [this] { AfterEvent(); }};
   Random random_;
   BrokerNetwork network_;
   const std::unique_ptr<EnsembleBelow> below_;
@@ -457,6 +380,10 @@ class Cluster {
   RunCounts counts_;
   ClusterJudge::Brokers brokers_;
   ClusterJudge judge_;
+  const RunParts parts_{&world_, &loop_, &network_, below_.get(), &brokers_, &judge_, &truth_, &counts_};
+  ClusterFacts facts_{parts_};
+  LossChecker losses_{parts_, &facts_};
+  TopicRemovals removals_{parts_, &random_};
   FaultPlan plan_;
   BrokerFaults faults_;
   std::unique_ptr<Restores> restores_;
@@ -469,15 +396,17 @@ class Cluster {
   std::unique_ptr<TransactionWorkload> transactions_;
   GroupChecker group_checker_{absl::StrCat("mixed-", random_.Below(100)), below_.get(), &truth_, &counts_};
   std::unique_ptr<GroupWorkload> groups_;
-  std::map<std::string, std::string> backup_;  // the last content of the znodes of kRemovedTopic
+  std::unique_ptr<TrimmedTopic> trimmed_;  // null with a link
+  std::unique_ptr<ClusterOutage> outage_;  // null unless a minority is lost
   std::unique_ptr<SecondSite> second_site_;
   bool calm_ = false;
-  std::string failure_;
 };
 
 }  // namespace
 
-RunResult RunBrokers(const RunOptions& options) { return Cluster(options, /*hide_restores=*/false).Run(); }
+RunResult RunBrokers(const RunOptions& options) {
+  return options.seed % kLossSeedStride == 0 ? RunWithLosses(options) : Cluster(options, /*hide_restores=*/false).Run();
+}
 
 RunResult RunLinkedClusters(const RunOptions& options) {
   return Cluster(options, /*hide_restores=*/false, /*linked=*/true).Run();

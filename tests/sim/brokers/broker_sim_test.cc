@@ -8,6 +8,7 @@
 
 #include "tests/sim/apart.h"
 #include "tests/sim/brokers/broker_run.h"
+#include "tests/sim/brokers/loss_run.h"
 
 namespace synod::sim {
 namespace {
@@ -91,7 +92,16 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+  for (const std::string must : {"absent brokers", "absent coordinators", "partitions that served without a minority",
+                                 "deletions of records answered", "logs shortened by retention"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   if (seeds < 100) return;
+  for (const std::string must :
+       {"minorities that never returned", "workloads finished without a minority", "power failures of all machines",
+        "stops of all machines in turn", "flipped header bits", "rollbacks", "rollbacks whose zxid had caught up"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   for (const std::string must : {"outdated brokers", "outdated directories", "sole in-sync replicas rolled back"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
@@ -100,6 +110,28 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "crashes during a move", "stored commits retried", "aborts by an operator", "transactional ids expired",
         "transactional batches in a passing topic", "unfinished transactions restored",
         "transactions aborted by the sweep", "transactions abandoned in a healthy cluster"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
+}
+
+// These seeds are short, so it runs more of them than the first test has.
+TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
+  spdlog::set_level(spdlog::level::off);
+  RunCounts total;
+  const uint64_t first = Seeds() / kLossSeedStride + 1;
+  const uint64_t seeds = Seeds() * 2 / 5;
+  for (uint64_t seed = first * kLossSeedStride; seed < (first + seeds) * kLossSeedStride; seed += kLossSeedStride) {
+    const RunResult result = RunApart(RunBrokers, {seed});
+    for (const auto& [name, count] : result.counts) total[name] += count;
+    EXPECT_EQ(result.failure, "") << "replay: scripts/sim.sh --brokers --seed " << seed;
+  }
+  std::printf("%s\n", ToString(total).c_str());
+  EXPECT_GT(total["records acknowledged"], 0u);
+  if (seeds < 40) return;
+  for (const std::string must :
+       {"outdated brokers", "flipped header bits", "elections without an absent replica", "unclean elections",
+        "losses by an unclean election", "losses reported as unclean-election", "losses reported as truncated",
+        "partitions that named what they wait for"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
@@ -134,7 +166,7 @@ TEST(BrokerSeeds, K14RestoresThatBrokersCannotSeeBreakPromises) {
 
 TEST(BrokerSeeds, OneSeedGivesOneTrace) {
   spdlog::set_level(spdlog::level::off);
-  for (uint64_t seed : {3, 14}) {
+  for (uint64_t seed : {3, 14, 22}) {
     const RunResult first = RunBrokers({seed});
     const RunResult second = RunBrokers({seed});
     EXPECT_EQ(first.trace, second.trace) << "seed " << seed;

@@ -69,6 +69,7 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
     // Nothing can be lost of a partition that begins with a broker whose registration outlives its disk.
     const StateJudge::PartitionState& state = states_.states().at(partition);
     CheckJoiningReplicas(partition, state);
+    if (losses_allowed_) continue;
     // An outdated sole member stays in the set until the logs were compared (B26).
     if (state.leader == kNoBroker && IsHeldOutside(partition, state, AcknowledgedEnd(partition))) continue;
     if (AcknowledgedEnd(partition) > 0 && !IsHeld(partition, state, 0))
@@ -235,29 +236,40 @@ bool ClusterJudge::EverythingIsHeld(int without) {
 // ---- the end ----
 
 std::string ClusterJudge::Unsettled() const {
+  bool all_powered = true;
   for (const auto& each : *brokers_) {
+    all_powered = all_powered && each->powered();
+    if (!each->powered()) continue;
     if (!each->up() || !each->registration().has_value())
       return absl::StrCat("broker ", each->id(), " is not registered");
     if (!each->DirectoriesWork()) return absl::StrCat("a directory of broker ", each->id(), " does not work");
   }
   for (const auto& [name, topic] : topics_) {
     if (below_->Get(broker::cluster::DeleteTopicPath(name)).has_value()) return name + " is still to be deleted";
-    if (topic.moving) return name + " is being reassigned";
+    if (topic.moving && all_powered) return name + " is being reassigned";
     for (size_t i = 0; i < topic.replicas.size(); ++i) {
-      const TopicPartition partition{name, static_cast<int32_t>(i)};
-      const auto state = states_.states().find(partition);
-      if (state == states_.states().end()) return partition.ToString() + " has no state";
-      if (state->second.leader == kNoBroker) return partition.ToString() + " has no leader";
-      if (state->second.isr.size() != topic.replicas[i].size())
-        return absl::StrCat(partition.ToString(), " epoch ", state->second.leader_epoch.value(), " led by ",
-                            state->second.leader.value(), " has ", state->second.isr.size(), " of ",
-                            topic.replicas[i].size(), " replicas in sync");
-      const auto* const leader = broker(state->second.leader).node()->replicas()->Find(name, partition.partition);
-      if (leader == nullptr || leader->role() != broker::replication::Partition::Role::kLeader ||
-          leader->epoch() != state->second.leader_epoch || leader->high_watermark() < leader->log()->end_offset()) {
-        return absl::StrCat(partition.ToString(), " is not all led by ", state->second.leader.value());
-      }
+      if (std::string why = Unsettled({name, static_cast<int32_t>(i)}); !why.empty()) return why;
     }
+  }
+  return "";
+}
+
+std::string ClusterJudge::Unsettled(const TopicPartition& partition) const {
+  const auto found = states_.states().find(partition);
+  if (found == states_.states().end()) return partition.ToString() + " has no state";
+  const StateJudge::PartitionState& state = found->second;
+  if (state.leader == kNoBroker) return partition.ToString() + " has no leader";
+  const auto powered = [this](BrokerId id) { return broker(id).powered(); };
+  const std::vector<BrokerId>& replicas = ReplicasOf(partition);
+  if (std::ssize(state.isr) != std::ranges::count_if(replicas, powered) || !std::ranges::all_of(state.isr, powered) ||
+      state.isr.size() < MinInSync(partition)) {
+    return absl::StrCat(partition.ToString(), " epoch ", state.leader_epoch.value(), " led by ", state.leader.value(),
+                        " has ", ToString(state.isr), " of ", ToString(replicas), " in sync");
+  }
+  const auto* const leader = broker(state.leader).Find(partition);
+  if (leader == nullptr || leader->role() != broker::replication::Partition::Role::kLeader ||
+      leader->epoch() != state.leader_epoch || leader->high_watermark() < leader->log()->end_offset()) {
+    return absl::StrCat(partition.ToString(), " is not all led by ", state.leader.value());
   }
   return "";
 }
@@ -321,11 +333,19 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
     return records_->JudgeTable(partition, table);
   }
   for (const BrokerId id : state.isr) {
-    if (broker(id).Bytes(partition, end) != bytes)
+    const std::optional<std::string> own = broker(id).Bytes(partition, end);
+    // Each replica applies the retention to its own segments.
+    const bool overlap = partition.topic == kTrimmedTopic && own && (own->ends_with(*bytes) || bytes->ends_with(*own));
+    if (own != bytes && !overlap)
       return Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " has other bytes than the leader ",
                                    state.leader.value()));
   }
   if (partition.topic == kLedgerTopic || partition == kPassingOutput) return;
+  if (partition.topic == kTrimmedTopic) {
+    RecordLog log = LogOf(*bytes);
+    log.erase(log.begin(), log.lower_bound(leader->log()->start_offset()));
+    return records_->JudgeLog(partition, log, leader->log()->start_offset());
+  }
   const Topic* const topic = TopicOf(partition);
   if (topic->first) return records_->JudgeLog(partition, LogOf(*bytes));
   records_->JudgeNewLife(partition, LogOf(*bytes), topic->born);

@@ -47,12 +47,22 @@ class ClusterJudge {
                                          const std::function<bool(const broker::TopicId&, int32_t)>& keeps) const;
   // The ensemble was restored and has these nodes.
   void OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes);
+  // The ISR may lack acknowledged records: election_checker.h judges that.
+  void AllowLosses() { losses_allowed_ = true; }
   // A client was told that this offset is committed.
   void OnCommitted(const std::string& group, const TopicPartition& partition, int64_t offset);
 
   // Every partition has its leader and all its replicas in sync, and nothing is asked of the controller any more.
-  // Empty: so it is.
+  // Brokers that are switched off do not count, but each partition needs enough others to take writes. Empty: so it is.
   std::string Unsettled() const;
+  std::string Unsettled(const TopicPartition& partition) const;
+  bool Exists(const TopicPartition& partition) const { return TopicOf(partition) != nullptr; }
+  // These three require that it exists.
+  const std::vector<broker::BrokerId>& ReplicasOf(const TopicPartition& partition) const {
+    return TopicOf(partition)->replicas[static_cast<size_t>(partition.partition)];
+  }
+  size_t MinInSync(const TopicPartition& partition) const { return ReplicasOf(partition).size() < 3 ? 1 : 2; }
+  const broker::TopicId& IdOf(const TopicPartition& partition) const { return TopicOf(partition)->id; }
   // Rot is found by who reads, and mended from another replica. Reads every log whole. Empty: all are sound.
   std::string Damaged() const;
   // How many replicas of topics that the ensemble ever had are in quarantine on running brokers (B9).
@@ -60,6 +70,8 @@ class ClusterJudge {
   bool EverHad(const broker::TopicId& id) const { return ids_.contains(id); }
   // Once all is settled and sound, and nobody writes.
   void JudgeLogs();
+  // The same for one partition that is settled and sound.
+  void JudgeLog(const TopicPartition& partition) { JudgePartition(partition, states_.states().at(partition)); }
 
   const std::string& violation() const { return states_.violation().empty() ? violation_ : states_.violation(); }
   const StateJudge& states() const { return states_; }
@@ -107,6 +119,7 @@ class ClusterJudge {
   std::map<broker::TopicId, absl::Duration> births_;
   std::set<broker::TopicId> deleted_;  // in any history
   int64_t last_producer_id_ = -1;
+  bool losses_allowed_ = false;
   uint64_t topics_born_ = 0;
   uint64_t offsets_written_ = 0;
   std::string violation_;

@@ -192,6 +192,8 @@ void BrokerFaults::RestoreEnsemble() {
     return restores_->BackUp();
   }
   if (fragile_ != nullptr) return;
+  if (random_.OneIn(2) && restores_->RollBack(*brokers_, &below_->calendar, &random_))
+    return say_("the ensemble was rolled back");
   say_("the ensemble is restored");
   for (const auto& broker : *brokers_) Count("brokers down during a restore") += broker->up() ? 0 : 1;
   restores_->Restore();
@@ -234,14 +236,17 @@ void BrokerFaults::Spoil(SimBroker& broker) {
     return broker.Wipe();
   }
   for (const auto& [partition, state] : judge_->states().states()) {
-    if (!random_.OneIn(2) || !broker.Damage(partition)) continue;
-    ++Count("damaged logs");
+    const bool header = random_.OneIn(2);
+    if (random_.OneIn(2) ||
+        !(header ? broker.FlipHeaderBit(partition, /*checkpointed=*/true) : broker.Damage(partition)))
+      continue;
+    ++Count(header ? "flipped header bits" : "damaged logs");
     say_(absl::StrCat("the disk of broker ", broker.id(), " rots in ", partition.ToString()));
   }
 }
 
 void BrokerFaults::End() {
-  ended_ = true;
+  if (std::exchange(ended_, true)) return;
   say_("the faults end");
   network_->HealAll();
   below_->Heal();
@@ -256,8 +261,8 @@ void BrokerFaults::End() {
   }
 }
 
-bool BrokerFaults::GiveUpCorruptLastCopy() {
-  if (fragile_ == nullptr || !fragile_->up()) return false;
+std::optional<broker::TopicPartition> BrokerFaults::GiveUpCorruptLastCopy() {
+  if (fragile_ == nullptr || !fragile_->up()) return std::nullopt;
   const broker::BrokerId id(fragile_->id());
   const auto own_or_lost = [id](const auto& member) {
     return member.first == id || member.second.log_dir_id == broker::cluster::kLostLogDirId;
@@ -271,9 +276,9 @@ bool BrokerFaults::GiveUpCorruptLastCopy() {
     fragile_->Crash(CrashKind::kKeepAll);
     fragile_->LoseDirectory(partition, state);
     fragile_->Start();
-    return true;
+    return partition;
   }
-  return false;
+  return std::nullopt;
 }
 
 }  // namespace synod::sim

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,13 +36,15 @@ class BrokerFaults {
 
   // From now on the ensemble is also backed up and restored. It must outlive this object.
   void AddRestores(Restores* restores) { restores_ = restores; }
+  // Whether disks return as they were earlier in this run.
+  bool outdates() const { return outdates_; }
   void Begin() { Next(1); }
   // After every event: a process that vanished or left in order is cleared away, and started again later.
   void LookAfter();
   // No further faults, and the present ones end.
   void End();
-  // What docs/disks.md tells the operator to do about a corrupt last copy. Returns whether there was one.
-  bool GiveUpCorruptLastCopy();
+  // What docs/disks.md tells the operator to do about a corrupt last copy. Returns its partition, if there was one.
+  std::optional<broker::TopicPartition> GiveUpCorruptLastCopy();
 
  private:
   void Next(int number);

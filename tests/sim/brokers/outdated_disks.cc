@@ -51,6 +51,7 @@ bool VolumeImage::Overlaps(SimVolume& other) const {
 void SimBroker::RollBack(SimVolume& volume, const VolumeImage& image) {
   Replace(volume);
   image.Restore(volume);
+  ++counts_.rolled_back;
   for (const auto& [replica, directory] : image.replicas()) {
     held_[replica] = INT64_MAX;  // HeldBy lowers it to the end of the log when that is opened
     homes_[replica] = volume.path();

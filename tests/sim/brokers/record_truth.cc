@@ -54,6 +54,16 @@ int64_t RecordTruth::acknowledged_end(const TopicPartition& partition) const {
   return found == acknowledged_end_.end() ? 0 : found->second;
 }
 
+void RecordTruth::GiveUp(const TopicPartition& partition, int64_t offset) {
+  acknowledged_end_[partition] = std::min(acknowledged_end(partition), offset);
+  for (Stream& stream : streams_) {
+    if (stream.partition != partition) continue;
+    for (Record& record : stream.records) {
+      if (record.offset >= offset) record = {};
+    }
+  }
+}
+
 void RecordTruth::OnRead(const TopicPartition& partition, int64_t offset, std::string_view value) {
   ++read_;
   const auto [seen, is_new] = seen_[partition].try_emplace(offset, value);
@@ -63,11 +73,11 @@ void RecordTruth::OnRead(const TopicPartition& partition, int64_t offset, std::s
   }
 }
 
-void RecordTruth::JudgeLog(const TopicPartition& partition, const RecordLog& log) {
+void RecordTruth::JudgeLog(const TopicPartition& partition, const RecordLog& log, int64_t start) {
   const std::string where = partition.ToString();
   std::vector<std::vector<std::vector<int64_t>>> offsets(streams_.size());
   for (size_t i = 0; i < streams_.size(); ++i) offsets[i].resize(streams_[i].records.size());
-  int64_t next = 0;
+  int64_t next = start;
   for (const auto& [offset, value] : log) {
     if (offset != next++) return Violated(absl::StrCat(where, " has nothing at offset ", next - 1));
     const Name name = NameOf(value);
@@ -84,15 +94,16 @@ void RecordTruth::JudgeLog(const TopicPartition& partition, const RecordLog& log
           absl::StrCat(where, " offset ", offset, ": a consumer read ", value.substr(0, 12), ", and it is gone"));
   }
   for (size_t i = 0; i < streams_.size(); ++i) {
-    if (streams_[i].partition == partition) JudgeStream(i, offsets[i]);
+    if (streams_[i].partition == partition) JudgeStream(i, offsets[i], start);
   }
 }
 
-void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_t>>& offsets) {
+void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_t>>& offsets, int64_t start) {
   const Stream& stream = streams_[index];
   int64_t last = -1;
   for (size_t n = 0; n < offsets.size(); ++n) {
     const Record& record = stream.records[n];
+    if (record.offset >= 0 && record.offset < start) continue;
     const std::string what = absl::StrCat(stream.partition.ToString(), ": record ", index, ":", n);
     if (offsets[n].empty()) {
       if (record.acknowledged && stream.promise != Promise::kMayBeLost)

@@ -44,8 +44,11 @@ class RecordTruth {
   uint64_t read() const { return read_; }
   uint64_t acknowledged() const { return acknowledged_; }
 
-  // Whether the log of a partition, up to its high watermark, keeps every promise.
-  void JudgeLog(const TopicPartition& partition, const RecordLog& log);
+  // The guarantees allow that what was acknowledged so far from `offset` on is lost.
+  void GiveUp(const TopicPartition& partition, int64_t offset);
+
+  // Whether the log of a partition, from `start` up to its high watermark, keeps every promise.
+  void JudgeLog(const TopicPartition& partition, const RecordLog& log, int64_t start = 0);
   // The same for the compacted topic: no key is back after its deletion, and none is lost.
   void JudgeTable(const TopicPartition& partition, const Table& table);
   // Of a topic that was deleted and created again at `born`: nothing in it was acknowledged before.
@@ -67,7 +70,7 @@ class RecordTruth {
     Promise promise;
     std::vector<Record> records;
   };
-  void JudgeStream(size_t stream, const std::vector<std::vector<int64_t>>& offsets);
+  void JudgeStream(size_t stream, const std::vector<std::vector<int64_t>>& offsets, int64_t start);
 
   std::vector<Stream> streams_;
   std::map<TopicPartition, int64_t> acknowledged_end_;

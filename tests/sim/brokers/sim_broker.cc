@@ -5,11 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
-#include "broker/log/log_state.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
-#include "coordinator/base/absl_view.h"
 #include "tests/sim/brokers/reader.h"
 
 namespace synod::sim {
@@ -19,6 +17,7 @@ using broker::TopicPartition;
 using broker::cluster::ImageDelta;
 using broker::coordination::Registrar;
 using broker::replication::Partition;
+using broker::replication::RollbackGuard;
 
 // As peers::PeerFetches does it: a connection for each request that is under way.
 class SimBroker::Fetches final : public broker::protocol::PeerClient {
@@ -97,7 +96,7 @@ SimBroker::~SimBroker() {
 // ---- life ----
 
 void SimBroker::Start() {
-  if (!up() && !fatal_.has_value()) Build();
+  if (powered_ && !up() && !fatal_.has_value()) Build();
 }
 
 void SimBroker::Build() {
@@ -110,6 +109,12 @@ void SimBroker::Build() {
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
   process.session = below_->Connect(process.loop.get());
   process.session->OnChange([this](SessionChange change) { OnSession(change); });
+  // A broker that finds a rollback closes its logs, and is started again.
+  const auto restart = [this] {
+    if (!std::exchange(leaving_, true)) Close();
+  };
+  process.guard = std::make_unique<RollbackGuard>(RollbackGuard::Parts{
+      options_.id, process.session->store(), &process.image, &below_->calendar, process.loop.get(), restart});
   process.fetches = std::make_unique<Fetches>(network_, this, process.loop.get());
   broker::node::Node::Parts parts;
   parts.options = &options_;
@@ -124,7 +129,7 @@ void SimBroker::Build() {
   }
   process.closes_logs = MayFail() || !targets_.empty();
   parts.on_disk_report = [this](const broker::cluster::DiskReport& report) { OnDiskReport(report); };
-  parts.store = process.session->store();
+  parts.store = process.guard.get();
   parts.image = &process.image;
   parts.fetches = process.fetches.get();
   if (connect_to_sources != nullptr) process.sources = connect_to_sources(process.loop.get());
@@ -160,13 +165,16 @@ void SimBroker::Build() {
                               rejoins_.Check(node()->replicas(), process_->image, log_dir_id_);
     if (!wrong.empty()) Fail(absl::InternalError(wrong));
   });
-  process.session->Follow(&process.image, [this](const ImageDelta& delta) { OnImage(delta); });
+  process.guard->Start(&node()->replicas()->directories(), [this] {
+    process_->session->Follow(&process_->image, [this](const ImageDelta& delta) { OnImage(delta); });
+  });
 }
 
 // It answers clients and registers once it knows the cluster.
 void SimBroker::OnImage(const ImageDelta& delta) {
   const bool first = process_->registrar == nullptr;
   RememberQuarantined();  // a log that returns is opened again, and counts as synced only up to its checkpoint
+  process_->guard->OnImage(delta);
   process_->node->OnImage(delta);
   if (first) return Register();
   process_->registrar->OnImage(process_->image);
@@ -187,13 +195,14 @@ void SimBroker::Register() {
     SessionHolds();
   };
   callbacks.id_taken = [this](const std::string& message) { Fail(absl::FailedPreconditionError(message)); };
-  process_->registrar = std::make_unique<Registrar>(std::move(options), process_->session->store(),
-                                                    process_->clock.get(), process_->loop.get(), std::move(callbacks));
+  process_->registrar = std::make_unique<Registrar>(std::move(options), process_->guard.get(), process_->clock.get(),
+                                                    process_->loop.get(), std::move(callbacks));
   process_->registrar->Start();
 }
 
 // As server/server.cc has it.
 void SimBroker::OnSession(SessionChange change) {
+  if (change != SessionChange::kHeld) process_->guard->OnSessionLost(change == SessionChange::kNew);
   if (leaving_) return;
   if (change != SessionChange::kHeld && !std::exchange(process_->session_lost, true)) process_->node->OnSessionLost();
   if (process_->registrar == nullptr) return;
@@ -220,15 +229,18 @@ void SimBroker::Leave() {
   if (!up() || leaving_ || process_->registrar == nullptr || !process_->registrar->registration()) return;
   leaving_ = true;
   process_->registrar->Leave();
-  process_->node->WhenReleased(absl::Seconds(4), [this] {
-    network_->End(id_, /*silently=*/false);
-    process_->served.clear();
-    process_->node->CloseCleanly([this](const absl::Status& status) {
-      // After a shortage or a disk error the next start recovers the logs.
-      if (!status.ok() && !broker::log::IsShortage(status) && !MayFail()) return Fail(status);
-      RememberHeld();
-      left_ = true;
-    });
+  process_->node->WhenReleased(absl::Seconds(4), [this] { Close(); });
+}
+
+void SimBroker::Close() {
+  process_->guard->Stop();
+  network_->End(id_, /*silently=*/false);
+  process_->served.clear();
+  process_->node->CloseCleanly([this](const absl::Status& status) {
+    // After a shortage or a disk error the next start recovers the logs.
+    if (!status.ok() && !broker::log::IsShortage(status) && !MayFail()) return Fail(status);
+    RememberHeld();
+    left_ = true;
   });
 }
 
@@ -316,6 +328,7 @@ void SimBroker::Heal(SimVolume& volume) {
 
 void SimBroker::Replace(SimVolume& volume) {
   volume.Replace();
+  tampered_ = true;
   durability_.OnTampered();
   std::erase_if(held_, [&](const auto& entry) { return homes_[entry.first] == volume.path(); });
 }
@@ -392,6 +405,10 @@ int64_t SimBroker::HeldBy(const Partition& partition) const {
   return end;
 }
 
+const Partition* SimBroker::Find(const TopicPartition& name) const {
+  return up() && !left_ ? process_->node->replicas()->Find(name.topic, name.partition) : nullptr;
+}
+
 int64_t SimBroker::HeldEnd(const broker::TopicId& topic, int32_t index) const {
   const Partition* const partition = up() && !left_ ? process_->node->replicas()->Find(topic, index) : nullptr;
   if (partition != nullptr) return HeldBy(*partition);
@@ -424,48 +441,6 @@ std::optional<std::string> SimBroker::Bytes(const TopicPartition& name, int64_t 
     }
   }
   return bytes;
-}
-
-void SimBroker::Wipe() {
-  for (const auto& volume : volumes_) volume->Replace();
-  held_.clear();
-  log_dir_id_ = absl::StrCat("disk-", id_, "-", ++disks_);
-}
-
-bool SimBroker::LoseDirectory(const TopicPartition& partition, const broker::cluster::PartitionState& state) {
-  SimVolume* const volume = VolumeOf(partition);
-  if (volume == nullptr) return false;
-  SimDisk* const disk = &volume->disk();
-  const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString());
-  const broker::TopicId topic = broker::log::StoredTopic(disk, directory).value_or(broker::TopicId());
-  if (topic.empty() || !disk->Rename(directory, absl::StrCat("/removed-", ++disks_)).ok()) return false;
-  if (HeldEnd(topic, partition.partition) > 0) rejoins_.OnLost(topic, partition.partition, state);
-  held_.erase({topic, partition.partition});
-  return true;
-}
-
-bool SimBroker::Damage(const TopicPartition& partition) {
-  SimVolume* const volume = VolumeOf(partition);
-  if (volume == nullptr) return false;
-  SimDisk* const disk = &volume->disk();
-  const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString(), "/");
-  const std::string checkpoint = absl::StrCat(directory, Sv(broker::log::kCheckpointName));
-  if (!disk->Exists(checkpoint)) return false;
-  auto known = broker::log::LogState::Decode(disk->Contents(checkpoint));
-  if (!known.ok()) return false;
-  std::erase_if(known->segments, [&](const broker::log::Segment& segment) {
-    return segment.bytes == 0 || !disk->Exists(directory + segment.LogName());
-  });
-  if (known->segments.empty()) return false;
-  const broker::log::Segment& segment = known->segments[random_.Below(known->segments.size())];
-  truncations_.OnRot();
-  durability_.OnTampered();
-  for (const std::string& path : disk->Files(volume->path() + "/wal/")) {
-    const size_t size = disk->Contents(path).size();
-    if (size > 0 && random_.OneIn(4)) disk->FlipBit(path, random_.Below(size), 0);
-  }
-  disk->FlipBit(directory + segment.LogName(), random_.Below(segment.bytes), static_cast<int>(random_.Below(8)));
-  return true;
 }
 
 }  // namespace synod::sim

@@ -14,6 +14,7 @@
 #include "broker/coordination/registrar.h"
 #include "broker/model/options.h"
 #include "broker/node/node.h"
+#include "broker/replication/quarantine/rollback_guard.h"
 #include "tests/sim/brokers/calls.h"
 #include "tests/sim/brokers/durability_checker.h"
 #include "tests/sim/brokers/ensemble.h"
@@ -41,7 +42,8 @@ class SimBroker {
     uint64_t reopened = 0;  // without a restart
     uint64_t moved = 0;     // replicas, between directories
     uint64_t moves_crashed = 0;
-    uint64_t late = 0;  // messages to other brokers that were repeated, or whose answer was delayed
+    uint64_t rolled_back = 0;  // directories
+    uint64_t late = 0;         // messages to other brokers that were repeated, or whose answer was delayed
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.
   SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below, int id, broker::BrokerOptions common);
@@ -50,7 +52,10 @@ class SimBroker {
   // Null, or called at each start.
   std::function<std::unique_ptr<broker::protocol::SourceNetwork>(Executor* loop)> connect_to_sources;
 
+  // Does nothing while the machine is switched off.
   void Start();
+  void SetPowered(bool on) { powered_ = on; }
+  bool powered() const { return powered_; }
   // Power off, or only the process: what was not synced is kept, lost or torn as `kind` says.
   void Crash(CrashKind kind);
   // The process has ended: at a sync (SimDisk::StopAfterSyncs), or on a disk error that it cannot survive. Crash is to
@@ -66,6 +71,9 @@ class SimBroker {
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
+  // Flips a bit of the base offset, length or leader epoch of a batch, which no checksum covers. REQUIRES crashed.
+  // `checkpointed`: only in a batch that the checkpoint knows. False: there is none.
+  bool FlipHeaderBit(const broker::TopicPartition& partition, bool checkpointed);
   // Connections take all but `left` descriptors, until the next call or the end of the process.
   void LimitDescriptors(uint64_t left);
   void SetPaused(bool paused);
@@ -96,6 +104,8 @@ class SimBroker {
   EnsembleSession* session() { return process_ == nullptr ? nullptr : process_->session.get(); }
   broker::node::Node* node() { return process_ == nullptr ? nullptr : process_->node.get(); }
 
+  // Null unless it runs and has the replica open.
+  const broker::replication::Partition* Find(const broker::TopicPartition& partition) const;
   // Behind the last record on the disk of this broker, up or down; -1: it has no such replica. What rots below that is
   // mended when it is read, if the others have it.
   int64_t HeldEnd(const broker::TopicId& topic, int32_t partition) const;
@@ -108,6 +118,8 @@ class SimBroker {
   const DurabilityChecker& durability() const { return durability_; }
   // The transactions that its sweep has aborted, in all its incarnations.
   uint64_t SweptTransactions() const;
+  // A byte of one of its disks has changed, or something was removed from one.
+  bool tampered() const { return tampered_; }
   // A fatal stop or an offline directory that no injected fault explains.
   const std::optional<std::string>& fatal() const { return fatal_; }
 
@@ -122,6 +134,7 @@ class SimBroker {
     std::unique_ptr<SimClock> clock;
     std::unique_ptr<EnsembleSession> session;
     broker::cluster::ClusterImage image;
+    std::unique_ptr<broker::replication::RollbackGuard> guard;
     std::unique_ptr<Fetches> fetches;
     std::unique_ptr<broker::protocol::SourceNetwork> sources;
     std::unique_ptr<broker::node::Node> node;
@@ -136,6 +149,7 @@ class SimBroker {
   void Build();
   void OnImage(const broker::cluster::ImageDelta& delta);
   void Register();
+  void Close();
   void OnSession(SessionChange change);
   void SessionHolds();
   void Accept(const std::shared_ptr<Wire>& wire);
@@ -156,9 +170,11 @@ class SimBroker {
   std::string log_dir_id_;
   int disks_ = 0;
   Pace pace_;
+  bool powered_ = true;
   bool leaving_ = false;
   bool left_ = false;
   bool vanished_ = false;
+  bool tampered_ = false;
   std::map<Replica, int64_t> held_;                        // when it was up last
   std::map<Replica, std::string> homes_;                   // their directories then
   std::map<broker::TopicPartition, std::string> targets_;  // of moves

@@ -11,6 +11,12 @@ namespace synod::sim {
 inline constexpr std::string_view kTableTopic = "table";
 // Only the simulation of links has it. Its retention is a fraction of a second.
 inline constexpr char kExpiringTopic[] = "brief";
+// See trimmed_topic.h.
+inline constexpr char kTrimmedTopic[] = "trimmed";
+inline constexpr int64_t kTrimmedRetentionBytes = 8000;
+inline constexpr int64_t kTrimmedSegmentBytes = 3000;
+// It has unclean.leader.election.enable=true (loss_run.h).
+inline constexpr char kUncleanTopic[] = "unclean";
 
 // Of every three records, one overwrites one of a few keys, one has a key of its own, and one deletes such a key.
 std::string TableKey(int64_t number);

@@ -46,6 +46,7 @@ SecondSite::SecondSite(Parts parts)
     faults_.AddRestores(restores_.get());
   }
   broker::BrokerOptions options = parts_.options;
+  if (faults_.outdates()) options.absent_replica_wait = absl::InfiniteDuration();
   options.link_sync_interval = absl::Milliseconds(random_.Between(100, 600));
   for (int id = 1; id <= kSecondSiteBrokers; ++id) {
     brokers_.push_back(std::make_unique<SimBroker>(parts_.world, &network_, &below_, id, options));

@@ -1,0 +1,59 @@
+// Gathers the truth about the partitions of a simulation, for availability_model.h.
+#pragma once
+
+#include <map>
+#include <set>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "tests/sim/brokers/availability_model.h"
+#include "tests/sim/brokers/run_parts.h"
+
+namespace synod::sim {
+
+// Create it before the brokers start, and before the checkers that use it.
+class ClusterFacts {
+ public:
+  using TopicPartition = broker::TopicPartition;
+
+  explicit ClusterFacts(const RunParts& parts);
+
+  void set_absent_wait(absl::Duration wait) { absent_wait_ = wait; }
+  absl::Duration absent_wait() const { return absent_wait_; }
+  // The broker's logs may be older than it knows. Without this, a broker whose disks were tampered with counts as
+  // empty.
+  void OnOutdated(int id) { outdated_.insert(id); }
+  // An operator or the topic's settings allow an unclean election.
+  void Force(const TopicPartition& partition) { forced_.insert(partition); }
+  bool forced(const TopicPartition& partition) const { return forced_.contains(partition); }
+
+  // The assigned brokers, then other members of the ISR. The partition must have a state.
+  std::vector<broker::BrokerId> BrokersOf(const TopicPartition& partition) const;
+  // In that order. A broker counts as running if it is switched on, and no end offset is filled in.
+  PartitionFacts Of(const TopicPartition& partition) const;
+  // Whether the partition has been without a leader for absent_wait(), or was before its present leader epoch.
+  bool HasWaited(const TopicPartition& partition) const;
+  absl::Duration RegisteredFor(broker::BrokerId id) const;
+
+ private:
+  struct Tracked {
+    CountedReplicas counted;
+    bool led = true;
+    absl::Duration leaderless_since = absl::InfiniteDuration();
+    broker::LeaderEpoch epoch = broker::kNoEpoch;
+  };
+  struct Registered {
+    int64_t czxid = 0;
+    absl::Duration since;
+  };
+  void See(const broker::cluster::ZnodeChange& change);
+
+  const RunParts parts_;
+  absl::Duration absent_wait_;
+  std::map<TopicPartition, Tracked> partitions_;
+  std::map<int, Registered> registered_;
+  std::set<int> outdated_;
+  std::set<TopicPartition> forced_;
+};
+
+}  // namespace synod::sim

@@ -1,0 +1,66 @@
+#include "tests/sim/brokers/loss_checker.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_layout.h"
+
+namespace synod::sim {
+
+namespace cluster = broker::cluster;
+using broker::TopicPartition;
+
+LossChecker::LossChecker(const RunParts& parts, const ClusterFacts* facts) : parts_(parts), facts_(*facts) {
+  parts.below->Observe([this](const std::vector<cluster::ZnodeChange>& changes) {
+    for (const cluster::ZnodeChange& change : changes) {
+      if (!change.data.has_value()) continue;
+      const cluster::ImagePath path = cluster::ParseImagePath(change.path);
+      if (path.kind == cluster::ImagePath::Kind::kPartitionState) SeeState({path.name, path.number});
+      if (path.kind == cluster::ImagePath::Kind::kLoss)
+        SeeLoss(cluster::DecodeLossOrUnreadable(path.name, *change.data, change.version));
+    }
+  });
+}
+
+void LossChecker::SeeState(const TopicPartition& partition) {
+  const auto state = parts_.judge->states().states().find(partition);
+  if (state == parts_.judge->states().states().end() || !parts_.judge->Exists(partition)) return;
+  if (state->second.unclean_epoch == state->second.leader_epoch && facts_.HasWaited(partition))
+    waited_.insert(partition);
+  const auto complete = [](const ReplicaFacts& each) {
+    return each.counted && each.disk == ReplicaFacts::Disk::kIntact;
+  };
+  if (std::ranges::none_of(facts_.Of(partition).replicas, complete)) exposed_.insert(partition);
+}
+
+bool LossChecker::MayHaveLost(const std::string& kind, const TopicPartition& partition) {
+  if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
+  if (kind == cluster::kLeftOutLoss) return restores_;
+  SeeState(partition);
+  if (exposed_.contains(partition)) return true;
+  if (kind == cluster::kTruncatedLoss && (restores_ || waited_.contains(partition))) return true;
+  return (kind == cluster::kTruncatedLoss || kind == cluster::kUncleanElectionLoss) && facts_.forced(partition);
+}
+
+void LossChecker::SeeLoss(const cluster::Loss& loss) {
+  if (!entries_.insert_or_assign(loss.id, loss).second) return;
+  const std::string text = absl::StrCat(loss.kind, " by broker ", loss.broker.value(), ", ",
+                                        cluster::DescribeRanges(loss), ": ", loss.reason);
+  parts_.loop->Say("a loss is reported: " + text);
+  ++(*parts_.counts)["losses reported as " + loss.kind];
+  const auto possible = [&](const cluster::LostRange& range) { return MayHaveLost(loss.kind, range.partition); };
+  if (loss.ranges.empty() ? !restores_ : !std::ranges::all_of(loss.ranges, possible))
+    parts_.loop->Fail("a loss is reported, but nothing can have been lost (B32): " + text);
+}
+
+std::optional<cluster::Loss> LossChecker::Find(const TopicPartition& partition, const std::string& kind) const {
+  for (const auto& [id, loss] : entries_) {
+    if ((kind.empty() || loss.kind == kind) &&
+        std::ranges::count(loss.ranges, partition, &cluster::LostRange::partition) > 0)
+      return loss;
+  }
+  return std::nullopt;
+}
+
+}  // namespace synod::sim

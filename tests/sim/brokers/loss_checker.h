@@ -1,0 +1,46 @@
+// Watches the cluster's list of losses (B32). An entry may name a partition only if, for all that the brokers can know,
+// records may be lost there:
+// - The disks of all replicas that must have every acknowledged record were tampered with.
+// - An unclean election was allowed.
+// - Records were set aside after an election that had waited in vain for an absent replica.
+// - The run has said that it restores the ensemble, or removes the topic's znodes.
+// Whoever knows of a loss asks Find whether it was reported.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "broker/cluster/losses.h"
+#include "tests/sim/brokers/cluster_facts.h"
+#include "tests/sim/brokers/run_parts.h"
+
+namespace synod::sim {
+
+// Violations fail the run.
+class LossChecker {
+ public:
+  // `facts` must outlive it.
+  LossChecker(const RunParts& parts, const ClusterFacts* facts);
+
+  void ExpectRestores() { restores_ = true; }
+  void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
+  // An entry that names the partition; of this kind, unless that is empty.
+  std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;
+
+ private:
+  void SeeState(const broker::TopicPartition& partition);
+  void SeeLoss(const broker::cluster::Loss& loss);
+  bool MayHaveLost(const std::string& kind, const broker::TopicPartition& partition);
+
+  const RunParts parts_;
+  const ClusterFacts& facts_;
+  std::map<std::string, broker::cluster::Loss> entries_;  // by id
+  std::set<broker::TopicPartition> exposed_;              // had no intact complete replica at some time
+  std::set<broker::TopicPartition> waited_;
+  std::set<std::string> vanished_;
+  bool restores_ = false;
+};
+
+}  // namespace synod::sim

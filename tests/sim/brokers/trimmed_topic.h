@@ -1,0 +1,51 @@
+// A partition whose oldest records are removed by a small retention.bytes and by DeleteRecords requests.
+//
+// The checks, every few milliseconds:
+// - Once a deletion was answered, no replica that serves consumers in the current leader epoch starts below it.
+// - A leader starts above the highest requested offset only as far as the retention allows.
+// After the faults end, every replica shrinks to the retention. cluster_judge.h checks the records that remain.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tests/sim/brokers/kafka_client.h"
+#include "tests/sim/brokers/producer.h"
+#include "tests/sim/brokers/run_parts.h"
+
+namespace synod::sim {
+
+class TrimmedTopic {
+ public:
+  // `pause`: the longest time between an answer and the next deletion. The brokers must exist.
+  TrimmedTopic(const RunParts& parts, NodeNumber self, absl::Duration pause);
+
+  // Once kTrimmedTopic exists.
+  void Start();
+  void Stop();
+  std::string WhyNotQuiet() const;
+  // The deletions so far may be undone, as by an unclean election.
+  void ForgetDeletions();
+  int64_t deleted_below() const { return answered_; }
+
+ private:
+  void DeleteLater();
+  void Delete();
+  void Tick();
+  void CheckReplica(const SimBroker& host, const StateJudge::PartitionState& state);
+
+  const RunParts parts_;
+  const broker::TopicPartition partition_{kTrimmedTopic, 0};
+  const absl::Duration pause_;
+  KafkaClient client_;
+  SimProducer producer_;
+  int64_t requested_ = 0;
+  int64_t answered_ = 0;
+  int64_t highest_end_ = 0;
+  int64_t highest_start_ = 0;
+  uint64_t rollbacks_ = 0;
+  uint64_t generation_ = 0;  // counts ForgetDeletions
+  bool stopped_ = false;
+};
+
+}  // namespace synod::sim
