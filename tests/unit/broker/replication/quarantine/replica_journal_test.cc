@@ -47,6 +47,8 @@ class ReplicaJournalTest : public ::testing::Test, storage::SyncRunner {
 };
 
 TEST_F(ReplicaJournalTest, K10ABatchIsOneWriteAndSurvivesPowerLossAndCompaction) {
+  const cluster::HistoryMark mark{1, {2, 3, 4}, 5};
+  journal_->NoteMark(mark, nullptr);
   for (int32_t epoch = 1; epoch <= 30; ++epoch) {
     for (int32_t partition = 0; partition < 100; ++partition) Note(partition, epoch);
     EXPECT_FALSE(IsSynced());
@@ -58,6 +60,7 @@ TEST_F(ReplicaJournalTest, K10ABatchIsOneWriteAndSurvivesPowerLossAndCompaction)
   const std::string text = disk_.Contents("/logs/replica-journal");
   EXPECT_LT(std::count(text.begin(), text.end(), '\n'), 4000);
   EXPECT_EQ(journal_->LastPartition(TopicId()), 99);
+  EXPECT_EQ(journal_->mark(), mark);
 }
 
 TEST_F(ReplicaJournalTest, K10RemembersEveryReplicaOfAnEpochAndNeverGoesBack) {
