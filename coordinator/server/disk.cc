@@ -12,6 +12,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_regions.h"
 #include "coordinator/raft/storage/checked_read.h"
+#include "coordinator/raft/storage/side_file.h"
 #include "coordinator/server/startup_members.h"
 
 namespace synod::server {
@@ -55,6 +56,9 @@ class Opener {
     if (!loaded.ok() || disk_.directory->state() == storage::DataState::kWiped)
       SYNOD_RETURN_IF_ERROR(StartOver(loaded));
     SYNOD_RETURN_IF_ERROR(OpenLog());
+    const StorageId id = disk_.directory->identity().storage;
+    SYNOD_ASSIGN_OR_RETURN(disk_.history, storage::SideFile::History(deps_.fs, config_.data_dir, id).Read());
+    SYNOD_ASSIGN_OR_RETURN(disk_.accepted_losses, storage::SideFile::Losses(deps_.fs, config_.data_dir, id).Read());
     SYNOD_RETURN_IF_ERROR(CheckStartupMembers(config_, deps_.fs, &disk_));
     return std::move(disk_);
   }

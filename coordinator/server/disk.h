@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -24,7 +25,9 @@ struct Disk {
   std::unique_ptr<storage::RocksDbSnapshotStore> snapshots;
   std::unique_ptr<statemachine::StateMachine> state_machine;  // holds the snapshot
   std::unique_ptr<storage::LogFiles> log;
-  bool has_peers = false;  // by the log, whatever the server lines say
+  std::string history;          // D15
+  std::string accepted_losses;  // D16
+  bool has_peers = false;       // by the log, whatever the server lines say
   // Not empty: the server lines cannot be trusted yet, and these seeds replace them (M6).
   std::vector<node::Seed> held_seeds;
 };

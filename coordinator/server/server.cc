@@ -16,6 +16,7 @@
 #include "coordinator/base/system_random.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/raft/node/node.h"
+#include "coordinator/raft/storage/side_file.h"
 #include "coordinator/raft/transport/peer_transport.h"
 #include "coordinator/runtime/process/loop.h"
 #include "coordinator/runtime/process/process_info.h"
@@ -260,6 +261,9 @@ void Server::Impl::BuildNode() {
   };
   deps.save_lineage = [this](const interfaces::Lineage& lineage) { return disk.directory->SaveLineage(lineage); };
   deps.mark_stale_copy = [this] { return disk.directory->MarkStaleCopy(); };
+  deps.mark_diverged = [this](LogIndex index) { return disk.directory->MarkDiverged(index); };
+  const auto history = storage::SideFile::History(&fs, config.data_dir, hello.identity.storage);
+  deps.save_history = [history](const std::string& marks) { return history.Write(marks); };
   deps.make_raise_version = [](uint32_t version) {
     statemachine::Command command;
     command.operation = statemachine::RaiseVersionOp{version};
@@ -274,6 +278,8 @@ void Server::Impl::BuildNode() {
   start.empty = start.ensemble.value() == 0;
   start.wiped = disk.directory->was_wiped();
   start.lineage = disk.directory->lineage();
+  start.history = std::move(disk.history);
+  start.diverged_at = disk.directory->diverged_at();
   start.recovered = disk.log->recovered();
   node = std::make_unique<node::Node>(NodeConfigOf(config, hello.identity), std::move(deps), std::move(start));
 }
@@ -285,6 +291,7 @@ void Server::Impl::BuildInspector() {
   deps.service = service.get();
   deps.version = process::kVersion;
   deps.console_url = ConsoleUrlOf(config);
+  deps.accepted_losses = disk.accepted_losses;
   deps.process = [this] {
     return inspect::ProcessFacts{UptimeMs(), process::ReadProcessTimes().resident_bytes,
                                  disk_use.data_dir_bytes + disk_use.data_log_dir_bytes, disk_free_bytes, disk_low};

@@ -1,4 +1,4 @@
-"""`synod-coordinator --recover` on a survivor (K3, K4, K5)."""
+"""`synod-coordinator --recover` on a survivor (K3, K4, K5), and the choice between two histories (D15, D16)."""
 import glob
 import os
 import re
@@ -125,6 +125,67 @@ def a_whole_log_replaces_a_damaged_snapshot(site):
     said(offline(server, "--recover", "--accept-data-loss", code=1), "use --restore")
 
 
+def diverge(site):
+    """Server 1 alone has /n/late. The others have /n/after instead, because server 2 was put back to an old copy."""
+    one, two, three = servers = site.start_ensemble()
+    site.synod("create", "/n")
+    two.stop(signal.SIGTERM)
+    home, copy = os.path.join(two.data, "synod"), os.path.join(two.directory, "copy")
+    shutil.copytree(home, copy)
+    two.start().wait_ready()
+    three.stop(signal.SIGTERM)
+    with session(one) as client:
+        client.create("/n/late")
+    site.synod("create", "/later", servers=[one])  # its record says that the entry before it is committed
+    one.stop(signal.SIGTERM)
+    two.stop(signal.SIGTERM)
+    shutil.rmtree(home)
+    os.rename(copy, home)
+    two.start()
+    with session(three.start().wait_ready()) as client:
+        client.create("/n/after")
+    for _ in ("it finds out", "it remembers"):
+        one.stop()
+        one.start()
+        eventually(lambda: one.status().get("role") == "diverged", "server 1 is fenced", DEADLINE_SECONDS)
+        check(not one.serves(), "server 1 serves")
+    for server in servers:
+        def health(asked=server):
+            return site.synod("health", servers=[asked], code=None).stdout
+        eventually(lambda: "Server 1 has committed writes" in health(), f"{server.name} names server 1", DEADLINE_SECONDS)
+        said(" ".join(health().split()), "Health: critical", "--rejoin FILE", "--recover FILE")
+    equal(names(two), ["after"])
+    return servers
+
+
+def check_chosen(site, servers, kept, loss):
+    for server in servers:
+        equal(names(server.wait_ready()), [kept])
+    eventually(lambda: site.synod("health", code=None).returncode == 0, "the ensemble is healthy", DEADLINE_SECONDS)
+    said(site.synod("loss", "list").stdout, loss)
+
+
+def a_diverged_server_rejoins(site):  # D15, D16
+    one, *_ = servers = diverge(site)
+    one.stop()
+    said(offline(one, "--rejoin"), "synod.superseded-1")
+    one.start()
+    check_chosen(site, servers, "after", "rejoin")
+
+
+def the_history_of_a_diverged_server_is_recovered(site):  # D15, D16
+    one, *others = servers = diverge(site)
+    for server in servers:
+        server.stop()
+    offline(one, "--recover", "--fence-wait", "0")
+    for server in others:
+        offline(server, "--rejoin")
+    for server in servers:
+        server.start()
+    check_chosen(site, servers, "late", "recover")
+
+
 if __name__ == "__main__":
     sys.exit(main("recover", [two_of_three_disks_lost, the_uncommitted_tail_is_kept, damage_needs_consent, a_missing_segment_needs_consent,
-                              a_whole_log_replaces_a_damaged_snapshot]))
+                              a_whole_log_replaces_a_damaged_snapshot, a_diverged_server_rejoins,
+                              the_history_of_a_diverged_server_is_recovered]))

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct BrokerReport {
   std::string advice;   // empty if there is nothing to do
   std::vector<int32_t> online, down, stopped, unreachable;  // down: with replicas; stopped: without
   uint64_t partitions = 0, without_leader = 0, under_replicated = 0;
+  std::optional<uint64_t> unacknowledged_losses = 0;  // nullopt: their list cannot be read
 };
 using BrokerReports = absl::StatusOr<std::vector<BrokerReport>>;
 

@@ -63,7 +63,7 @@ OtherMembers AskForOtherMembers(Environment& env, const std::vector<std::string>
     if (IsEmptyServer(answers[i])) {
       empty.insert(answers[i]->server_id());
       asked_last.push_back(addresses[i]);
-    } else if (!IsSuperseded(answers[i])) {
+    } else if (!IsSuperseded(answers[i]) && answers[i]->role() != "diverged") {
       asked.insert(answers[i]->ready() ? asked.begin() : asked.end(), addresses[i]);
     }
   }

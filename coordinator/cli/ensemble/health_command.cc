@@ -56,8 +56,8 @@ void AddHealth(CLI::App& app, Environment& env, Run& run) {
   verb->footer(
       "One coordinator's address is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
       "the security.protocol of --command-config (default PLAINTEXT) must respond.\n"
-      "Exit codes: 0 ok; 1 warning: something is down or behind; 3 critical: something does not serve, or the state\n"
-      "could not be read.\n"
+      "Exit codes: 0 ok; 1 warning: something is down or behind, or a loss is not acknowledged; 3 critical:\n"
+      "something does not serve, or the state could not be read.\n"
       "Examples:\n"
       "  synod health\n"
       "  synod --servers zk1:2181/kafka --json health");

@@ -104,7 +104,9 @@ JsonValue TopBrokersJson(const BrokerReports& reports) {
                         {"unreachable", report.unreachable},
                         {"partitions", report.partitions},
                         {"without_leader", report.without_leader},
-                        {"under_replicated", report.under_replicated}});
+                        {"under_replicated", report.under_replicated},
+                        {"unacknowledged_losses",
+                         report.unacknowledged_losses ? JsonValue(*report.unacknowledged_losses) : JsonValue()}});
   }
   return clusters;
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "coordinator/raft/consensus/message.h"
+#include "coordinator/raft/interfaces/history.h"
 #include "coordinator/raft/interfaces/lineage.h"
 #include "coordinator/raft/interfaces/snapshot_store.h"
 
@@ -73,9 +74,9 @@ struct Acknowledged {
   LogIndex index;
 };
 
-using PeerMessage =
-    std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply, SnapshotOffer,
-                 SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport, RosterNotice, Acknowledged>;
+using PeerMessage = std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply,
+                                 SnapshotOffer, SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport,
+                                 RosterNotice, Acknowledged, HistoryReport>;
 
 // What a server says of itself in the handshake (and while no ensemble exists, D10).
 struct PeerHello {

@@ -8,6 +8,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/raft/node/history_check.h"
 
 namespace synod::node {
 namespace {
@@ -22,6 +23,8 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
     : config_(config),
       deps_(std::move(dependencies)),
       start_(std::move(start)),
+      history_(std::make_unique<HistoryCheck>(config.core.self, start_.history, deps_.log, deps_.transport)),
+      diverged_at_(start_.diverged_at),
       member_({config.core.self, config.address, config.seeds, config.form_without_peers, start_.ensemble, start_.empty,
                start_.wiped, start_.lineage, config.formation_guards},
               {deps_.transport, &peers_, &event_log_, deps_.save_founding, deps_.save_lineage}),
@@ -66,7 +69,12 @@ void Node::Start() {
   last_tick_ = leader_heard_ = Now();
   SetLogPrefix(absl::StrCat(ServerNumber(self()), "- t0"));
   if (member_.lineage().superseded()) SLOG_ERROR("not voting or serving: {}", member_.Refusal());
-  if (member_.ensemble().value() != 0 && !member_.lineage().superseded()) {
+  history_->OnSnapshotLoaded({start_.recovered.snapshot_term, start_.recovered.snapshot_index}, ServerId(0));
+  if (diverged_at_ != LogIndex(0)) {
+    SLOG_ERROR("not voting or serving: {}", DivergedRefusal());
+    history_->OnFenced();
+  }
+  if (member_.ensemble().value() != 0 && !member_.lineage().superseded() && diverged_at_ == LogIndex(0)) {
     MakeCore();
   } else {
     member_.UpdateHello({});
@@ -106,6 +114,7 @@ void Node::MakeCore() {
   SYNOD_CHECK(!core_ && member_.ensemble().value() != 0);
   core_ = std::make_unique<consensus::Core>(config_.core, start_.recovered, deps_.log, deps_.random.Fork());
   last_tick_ = Now();
+  history_->Tick(*core_, Now());
   roster_.IntroduceAll(*core_);
   member_.UpdateHello(core_->configuration());
 }
@@ -114,6 +123,7 @@ void Node::OnPeerUp(const interfaces::PeerHello& hello) {
   const ServerId peer = hello.identity.server;
   peers_.OnConnected(hello);
   member_.OnPeerUp(hello);
+  if (hello.ensemble == member_.ensemble() && hello.ensemble != EnsembleId(0)) history_->OnPeerUp(hello.identity);
   if (core_) stale_copies_.OnPeerUp(*core_, peer);
   if (!core_) return TryForm();
   if (hello.ensemble != member_.ensemble()) return;
@@ -128,6 +138,7 @@ void Node::OnPeerUp(const interfaces::PeerHello& hello) {
 void Node::OnPeerDown(ServerId peer) {
   if (!peers_.OnDisconnected(peer)) return;
   member_.OnPeerDown(peer);
+  history_->OnPeerDown(peer);
   if (!core_) return;
   if (peer == leader()) proposer_.OnLeaderDisconnected();
   sender_.OnPeerDown(peer);
@@ -152,6 +163,8 @@ void Node::OnTick() {
     member_.OnListened(config_.tick);  // not the clock: a process that was stopped has not listened
     return TryForm();
   }
+  if (FenceIfDiverged()) return;
+  history_->Tick(*core_, now);
   const bool disk_stalled = writer_.CheckStalled(now);
   core_->SetDiskStalled(disk_stalled);
   int ticks = 0;
@@ -281,6 +294,7 @@ void Node::OnSynced(const absl::StatusOr<interfaces::SyncDone>& done) {
 }
 
 void Node::Apply(const consensus::Entry& entry) {
+  history_->OnApplied(entry);
   scheduler_.CountApplied(entry.payload->size());
   if (entry.type == consensus::EntryType::kCommands) {
     absl::StatusOr<interfaces::CommandBatch> batch = interfaces::DecodeBatch(*entry.payload);
@@ -398,6 +412,9 @@ NodeStatus Node::Status() const {
   status.removed = roster_.removed();
   if (status.lineage.superseded()) {
     status.refusal = member_.Refusal();
+  } else if (diverged_at_ != LogIndex(0)) {
+    status.diverged = true;
+    status.refusal = DivergedRefusal();
   } else if (status.removed) {
     status.refusal = "this server is not in the ensemble's roster; connect to another server";
   } else if (core_ && !core_->configuration().IsMember(config_.core.self)) {
@@ -409,6 +426,7 @@ NodeStatus Node::Status() const {
   status.core = core_->Status();
   status.configuration = core_->configuration();
   status.connected = member_.ConnectedPeers();
+  status.diverged_peers = history_->DivergedPeers();
   return status;
 }
 

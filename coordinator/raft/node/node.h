@@ -38,6 +38,8 @@
 
 namespace synod::node {
 
+class HistoryCheck;
+
 struct NodeConfig {
   consensus::CoreConfig core;
   absl::Duration tick = absl::Milliseconds(10);
@@ -91,6 +93,10 @@ struct NodeDependencies {
   std::function<absl::Status(const interfaces::Lineage&)> save_lineage;
   // Makes the next start treat the data directory as wiped (K8). May be empty.
   std::function<absl::Status()> mark_stale_copy;
+  // Stores the marks of the history for NodeStart::history (D15). Runs on the worker. May be empty.
+  std::function<absl::Status(const std::string&)> save_history;
+  // Makes NodeStart::diverged_at durable (D15). May be empty.
+  std::function<absl::Status(LogIndex)> mark_diverged;
   // The encoded command that raises the state-machine version (L6).
   std::function<std::string(uint32_t version)> make_raise_version;
   // Lets the disk reserve go (L11); false: there is none. May be empty.
@@ -110,6 +116,8 @@ struct NodeStart {
   bool wiped = false;  // empty because it was lost (D10)
   consensus::RecoveredLog recovered;
   interfaces::Lineage lineage;
+  std::string history = {};   // as last given to save_history
+  LogIndex diverged_at = {};  // not 0: the server is fenced, because its history is not its leader's (D15)
 };
 
 enum class SubmitResult : uint8_t { kQueued, kFull };
@@ -130,13 +138,15 @@ struct NodeStatus {
   std::vector<ServerId> connected;    // peers of this ensemble whose connection is up, ascending
   absl::Duration since_leader_heard;  // how old a local read may be (W1)
   RosterView roster;
-  bool removed = false;  // from the roster (M4)
-  std::string refusal;   // why this server serves no clients; empty: it does
+  bool removed = false;                  // from the roster (M4)
+  std::string refusal;                   // why this server serves no clients; empty: it does
+  bool diverged = false;                 // fenced, because its history is not its leader's (D15)
+  std::vector<ServerId> diverged_peers;  // connected ones with another history, or fenced for that; ascending
 };
 
 // Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
-// is known and not superseded; its Outputs are carried out one at a time; no entry is applied while a received snapshot
-// is made durable.
+// is known and the server is not fenced (K4, D15); its Outputs are carried out one at a time; no entry is applied while
+// a received snapshot is made durable.
 class Node final : public interfaces::TransportListener {
  public:
   Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart start);
@@ -192,6 +202,11 @@ class Node final : public interfaces::TransportListener {
   // The ensemble.
   void TryForm();
   void MakeCore();
+  void DropCore();
+  // Fences this server if its history has diverged from its leader's (D15). Returns whether it did. Not within Drain.
+  bool FenceIfDiverged();
+  std::string DivergedRefusal() const;
+  void SaveHistory();
 
   // The loop.
   void ScheduleTick();
@@ -235,6 +250,7 @@ class Node final : public interfaces::TransportListener {
   void Handle(const consensus::Identity& from, interfaces::SnapshotRequest request);
   void Handle(const consensus::Identity& from, interfaces::DigestReport report);
   void Handle(const consensus::Identity& from, const interfaces::RosterNotice& notice);
+  void Handle(const consensus::Identity& from, interfaces::HistoryReport report);
 
   const NodeConfig config_;
   NodeDependencies deps_;
@@ -244,6 +260,8 @@ class Node final : public interfaces::TransportListener {
   std::unique_ptr<consensus::Core> core_;  // null until an ensemble exists
   PeerTable peers_;
   StaleCopyCheck stale_copies_;
+  const std::unique_ptr<HistoryCheck> history_;
+  LogIndex diverged_at_;  // see NodeStart
   EventLog event_log_;
   EnsembleMember member_;
   LogWriter writer_;

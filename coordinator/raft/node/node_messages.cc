@@ -3,12 +3,17 @@
 #include <utility>
 #include <variant>
 
+#include "coordinator/raft/node/history_check.h"
 #include "coordinator/raft/node/node.h"
 
 namespace synod::node {
 
 void Node::OnPeerMessage(const consensus::Identity& from, interfaces::PeerMessage message) {
   if (!core_ || fatal_) return;
+  if (!history_->Admits(*core_, from.server, message)) {
+    FenceIfDiverged();
+    return;
+  }
   std::visit([&](auto&& m) { Handle(from, std::move(m)); }, std::move(message));
 }
 

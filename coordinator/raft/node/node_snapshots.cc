@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coordinator/base/log.h"
+#include "coordinator/raft/node/history_check.h"
 #include "coordinator/raft/node/node.h"
 
 namespace synod::node {
@@ -31,6 +32,7 @@ void Node::SendSnapshot(ServerId peer) {
 }
 
 void Node::OnSnapshotDurable() {
+  SaveHistory();  // a restart no longer replays the entries that the marks came from
   TellDiskLow();
   for (ServerId peer : scheduler_.TakeWaitingPeers()) SendSnapshot(peer);
 }
@@ -43,7 +45,7 @@ void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
 
 SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {
   using Go = SnapshotReceiver::Dependencies::Go;
-  if (index <= deps_.state_machine->applied_index()) return Go::kNever;
+  if (index <= deps_.state_machine->applied_index() || history_->Diverged(receiver_.sender())) return Go::kNever;
   return scheduler_.running() ? Go::kNotNow : Go::kYes;
 }
 
@@ -54,6 +56,7 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   if (!keep_tail && !Durable(deps_.log->ResetTo(meta.index, meta.term))) return;
   SLOG_INFO("installed the snapshot at index {} of term {}; {}", meta.index.value(), meta.term.value(),
             keep_tail ? "later log entries are kept" : "the log restarts after it");
+  history_->OnSnapshotLoaded({meta.term, meta.index}, receiver_.sender());
   scheduler_.OnInstalled(meta.index);
   OnSnapshotDurable();
   deps_.state_machine->Install(std::move(state), meta);

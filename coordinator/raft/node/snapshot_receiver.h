@@ -43,6 +43,8 @@ class SnapshotReceiver {
   void OnData(const consensus::Identity& from, interfaces::SnapshotData data, absl::Duration now);
   // From being asked for permission until it is live: no own snapshot may begin.
   bool finishing() const { return build_ != nullptr && build_->finishing; }
+  // Of the snapshot that is being built or goes live; 0: there is none.
+  ServerId sender() const { return build_ == nullptr ? ServerId(0) : build_->from.server; }
   // Whether a snapshot is on its way. Not when its sender fell silent: then another one's is welcome, and may have to
   // be asked for (D6).
   bool active(absl::Duration now) const {

@@ -81,8 +81,8 @@ absl::Status DataDirectory::RefuseForeign() const {
   if (!fs_->Exists(home()) || fs_->Exists(FormatPath())) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> names, fs_->List(home()));
   for (const std::string& name : names) {
-    bool known =
-        name == "log" || name == "snapshot" || name.rfind("hard_state.", 0) == 0 || name.rfind("FORMAT", 0) == 0;
+    bool known = name == "log" || name == "snapshot" || name.rfind("hard_state.", 0) == 0 ||
+                 name.rfind("FORMAT", 0) == 0 || name.starts_with("history") || name.starts_with("losses");
     if (!known) {
       return absl::FailedPreconditionError(absl::StrCat(
           home(), " is not a Synod data directory: it has no FORMAT file but contains ", name, "; check dataDir"));
@@ -224,6 +224,12 @@ absl::Status DataDirectory::SaveLineage(const interfaces::Lineage& lineage) {
 absl::Status DataDirectory::MarkStaleCopy() {
   StoredState state = hard_state_->state();
   state.stale_copy = true;
+  return hard_state_->Save(state);
+}
+
+absl::Status DataDirectory::MarkDiverged(LogIndex index) {
+  StoredState state = hard_state_->state();
+  state.diverged_at = index;
   return hard_state_->Save(state);
 }
 

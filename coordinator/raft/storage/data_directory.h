@@ -52,6 +52,7 @@ class DataDirectory {
   // Started over after a loss: may join an ensemble as a learner, must not form one (D10).
   bool was_wiped() const { return hard_state_->state().was_wiped; }
   const interfaces::Lineage& lineage() const { return hard_state_->state().lineage; }
+  LogIndex diverged_at() const { return hard_state_->state().diverged_at; }
   HardStateStore* hard_state() { return hard_state_.get(); }
 
   // Where the log and the snapshot store live.
@@ -72,6 +73,8 @@ class DataDirectory {
   absl::Status SaveLineage(const interfaces::Lineage& lineage);
   // From the next start on, the directory counts as wiped (K8). Durable on return.
   absl::Status MarkStaleCopy();
+  // Fences the directory until an operator replaces it (D15). Durable on return.
+  absl::Status MarkDiverged(LogIndex index);
   // A wiped (or any) directory: moves what is there aside, to synod.wiped-N, and starts over with a new storage id that
   // remembers it was wiped. The log and snapshot store must not be open.
   absl::Status StartOver(Random* random);

@@ -13,11 +13,15 @@ constexpr uint8_t kRemembersEnd = 4;
 constexpr uint8_t kHasKeptEnd = 8;
 constexpr uint8_t kHasLineage = 16;
 constexpr uint8_t kStaleCopy = 32;
+constexpr uint8_t kDiverged = 64;
 
-SlotPair::Name SlotName(const std::string& directory) { return {directory, "hard_state", kHardStateMagic, 2}; }
+SlotPair::Name SlotName(const std::string& directory) { return {directory, "hard_state", kHardStateMagic, 3}; }
 
 // A release that knows only version 1 refuses a slot of version 2. It would take an unknown body for a wiped disk.
-uint32_t SlotVersionOf(const StoredState& state) { return state.lineage.is_default() && !state.stale_copy ? 1 : 2; }
+uint32_t SlotVersionOf(const StoredState& state) {
+  if (state.diverged_at != LogIndex(0)) return 3;
+  return state.lineage.is_default() && !state.stale_copy ? 1 : 2;
+}
 
 void PutEnd(ByteWriter* w, const consensus::LogEnd& end) {
   w->U64(end.term.value());
@@ -40,7 +44,8 @@ std::string StoredState::Encode() const {
   w.U32(vote.voted_for.value());
   w.U8(static_cast<uint8_t>((was_wiped ? kWasWiped : 0) | (snapshot_created ? kSnapshotCreated : 0) |
                             (remembered_end ? kRemembersEnd : 0) | (kept_end ? kHasKeptEnd : 0) |
-                            (lineage.is_default() ? 0 : kHasLineage) | (stale_copy ? kStaleCopy : 0)));
+                            (lineage.is_default() ? 0 : kHasLineage) | (stale_copy ? kStaleCopy : 0) |
+                            (diverged_at == LogIndex(0) ? 0 : kDiverged)));
   w.U64(cut_counter);
   w.U64(cut_from.value());
   PutEnd(&w, base);
@@ -51,6 +56,7 @@ std::string StoredState::Encode() const {
   w.U64(log_starts);
   w.Blob(founding.members.empty() ? std::string() : founding.Encode());
   if (!lineage.is_default()) lineage.Put(&w);
+  if (diverged_at != LogIndex(0)) w.U64(diverged_at.value());
   return w.Take();
 }
 
@@ -77,6 +83,7 @@ absl::StatusOr<StoredState> StoredState::Decode(std::string_view bytes) {
   std::string_view founding = r.Blob();
   if ((flags & kHasLineage) != 0) s.lineage = interfaces::Lineage::Get(&r);
   s.stale_copy = (flags & kStaleCopy) != 0;
+  if ((flags & kDiverged) != 0) s.diverged_at = LogIndex(r.U64());
   SYNOD_RETURN_IF_ERROR(r.Finish("hard state"));
   if (!founding.empty()) {
     SYNOD_ASSIGN_OR_RETURN(s.founding, consensus::Configuration::Decode(founding));

@@ -47,6 +47,8 @@ struct StoredState {
   // These two need version 2 of the format, which is written only while one of them is set (M9).
   interfaces::Lineage lineage;
   bool stale_copy = false;  // K8: the directory has lost acknowledged entries, and counts as wiped
+  // D15. Not 0: the log contradicts the leader's. It needs version 3, so that no earlier release serves from it.
+  LogIndex diverged_at;
 
   bool operator==(const StoredState&) const = default;
   std::string Encode() const;

@@ -147,7 +147,18 @@ absl::StatusOr<PeerMessage> GetConsensus(ByteReader* in, const consensus::Identi
   if (count > in->remaining() / kMinEntryBytes) in->Fail();
   for (uint64_t i = 0; i < count && in->ok(); ++i) m.entries.push_back(GetEntry(in));
   SYNOD_RETURN_IF_ERROR(in->Finish("consensus message"));
-  return m;
+  if (m.type != MessageType::kReadIndexReply || m.term != Term(0) || m.entries.size() != 1) return m;
+  SYNOD_ASSIGN_OR_RETURN(interfaces::HistoryReport report, interfaces::HistoryReport::Decode(*m.entries[0].payload));
+  return report;
+}
+
+// The report must be the first message of a connection, before the peer's release is known. Releases up to 0.4 close
+// the connection on a new kind of frame, but silently drop a consensus message of term 0.
+void Put(const interfaces::HistoryReport& report, Builder* b) {
+  Message carrier;
+  carrier.type = MessageType::kReadIndexReply;
+  carrier.entries.emplace_back().payload = MakeSharedBytes(report.Encode());
+  Put(std::move(carrier), b);
 }
 
 void Put(Forward m, Builder* b) {
@@ -332,7 +343,7 @@ constexpr Row kRows[] = {
     {FrameKind::kSnapshotOffer, Lane::kUrgent},    {FrameKind::kSnapshotData, Lane::kSnapshot},
     {FrameKind::kSnapshotProgress, Lane::kUrgent}, {FrameKind::kSnapshotRequest, Lane::kUrgent},
     {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kRosterNotice, Lane::kUrgent},
-    {FrameKind::kAcknowledged, Lane::kUrgent},
+    {FrameKind::kAcknowledged, Lane::kUrgent},     {FrameKind::kConsensus, Lane::kUrgent},
 };
 static_assert(std::size(kRows) == std::variant_size_v<PeerMessage>);
 

@@ -20,7 +20,7 @@ const v1::PeerState::Member* FindMember(const v1::PeerState& state, uint32_t ser
 }
 
 bool TakesPart(const v1::PeerState& state) {
-  return state.role() != "starting" && !state.superseded() && !state.removed();
+  return state.role() != "starting" && !state.superseded() && !state.diverged() && !state.removed();
 }
 
 bool HearsMajority(const v1::PeerState& leader) {

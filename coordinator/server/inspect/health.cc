@@ -1,5 +1,6 @@
 #include "coordinator/server/inspect/health.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -77,6 +78,41 @@ Finding CheckOwnMembership(const EnsembleView& view) {
                   "Start the other servers, and check that their server lines are the same and that their peer ports "
                   "are reachable. See docs/runbooks.md#form-an-ensemble. If it has lost its data, run `synod ensemble "
                   "status` with all servers in --servers.");
+}
+
+// D15. Servers with another history exchange no inspection messages, so each side reports what it sees itself.
+Finding CheckHistories(const EnsembleView& view) {
+  constexpr char kCause[] = "A server was probably started from an old copy of its data. ";
+  constexpr char kSeeDiverged[] = " See docs/backup.md#diverged-coordinators.";
+  const auto choice = [&](const Ids& ids) {
+    return absl::StrCat(kCause, "To keep the others' history, stop ", Named(ids),
+                        ", run `synod-coordinator --rejoin FILE` there, and start ", ids.size() == 1 ? "it" : "them",
+                        " again. To keep that of server ", ids[0],
+                        ", stop all servers, run `synod-coordinator --recover FILE` on it and `--rejoin FILE` on the "
+                        "others, and start them.",
+                        kSeeDiverged);
+  };
+  if (view.own->diverged()) {
+    return HealthOf("critical",
+                    absl::StrCat("Server ", view.self,
+                                 " has committed writes that the other servers lack, and has stopped serving."),
+                    choice({view.self}));
+  }
+  for (const ServerView& server : view.servers) {
+    if (server.state == nullptr || server.state->diverged_peers().empty()) continue;
+    const Ids ids(server.state->diverged_peers().begin(), server.state->diverged_peers().end());
+    const std::string summary = absl::StrCat(Subject(ids, "has", "have"), " committed writes that ",
+                                             view.leader ? "the ensemble" : Named({server.id}), " lacks");
+    if (view.leader) return HealthOf("critical", summary + ".", choice(ids));
+    return HealthOf(
+        "critical", summary + ", and there is no quorum.",
+        absl::StrCat(
+            kCause,
+            "To choose a history, stop all servers, compare them with `synod-coordinator --recover --dry-run FILE`, "
+            "run `--recover FILE` on one and `--rejoin FILE` on the others, and start them.",
+            kSeeDiverged));
+  }
+  return std::nullopt;
 }
 
 Finding CheckQuorum(const EnsembleView& view) {
@@ -205,7 +241,7 @@ Finding CheckMigration(const EnsembleView& view) {
 
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
-  for (const auto check : {CheckOwnMembership, CheckQuorum, CheckWrites, CheckServersUp, CheckDisks,
+  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckServersUp, CheckDisks,
                            CheckMembershipChange, CheckFollowers, CheckMigration}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
@@ -237,6 +273,8 @@ std::string ProblemOf(const ServerView& server, const EnsembleView& view) {
 }
 
 std::string RoleOf(const ServerView& server, const EnsembleView& view) {
+  const auto& diverged = view.best->diverged_peers();
+  if (std::find(diverged.begin(), diverged.end(), server.id) != diverged.end()) return "diverged";
   if (server.state == nullptr) {
     if (!server.reachable || !server.up) return "unreachable";
     return view.leader == server.id ? "leader" : server.voter ? "follower" : "observer";
@@ -278,7 +316,12 @@ v1::OverviewReply OverviewOf(uint32_t self, const Answers& answers) {
     if (!absl::StartsWith(url, "http://") && !absl::StartsWith(url, "https://")) report->clear_console_url();
     reply.set_watches(reply.watches() + server.state->watches());
     reply.set_connections(reply.connections() + report->connections());
+    reply.mutable_accepted_losses()->MergeFrom(server.state->accepted_losses());
   }
+  std::sort(reply.mutable_accepted_losses()->pointer_begin(), reply.mutable_accepted_losses()->pointer_end(),
+            [](const v1::AcceptedLoss* a, const v1::AcceptedLoss* b) {
+              return std::pair(a->time_ms(), a->server_id()) < std::pair(b->time_ms(), b->server_id());
+            });
   return reply;
 }
 

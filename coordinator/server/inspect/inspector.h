@@ -45,7 +45,8 @@ struct InspectorDependencies {
   const Clock* clock = nullptr;
   service::Service* service = nullptr;  // already started
   std::string version;
-  std::string console_url;  // empty: unknown
+  std::string console_url;      // empty: unknown
+  std::string accepted_losses;  // the contents of SideFile::Losses (D16)
   std::function<ProcessFacts()> process;
   std::function<std::vector<SlowOperation>()> slow;  // newest first
 };

@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/znode_path.h"
@@ -87,6 +89,20 @@ const char* WatcherKindName(service::WatcherKind kind) {
   return "stream";
 }
 
+// Each line is "TIME_MS KIND DESCRIPTION".
+void AddAcceptedLosses(const std::string& lines, ServerId server, v1::PeerState* state) {
+  for (const absl::string_view line : absl::StrSplit(lines, '\n', absl::SkipEmpty())) {
+    const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(' ', 2));
+    int64_t time_ms = 0;
+    if (fields.size() != 3 || !absl::SimpleAtoi(fields[0], &time_ms)) continue;
+    v1::AcceptedLoss* loss = state->add_accepted_losses();
+    loss->set_time_ms(time_ms);
+    loss->set_server_id(ServerNumber(server));
+    loss->set_kind(Printable(fields[1]));
+    loss->set_description(Printable(fields[2]));
+  }
+}
+
 }  // namespace
 
 std::vector<v1::PeerState::Member> KnownMembers(const service::Service& service) {
@@ -149,6 +165,9 @@ v1::PeerState LocalState(const InspectorDependencies& deps, absl::Duration leade
   state.set_damaged_records(status.damaged_records);
   state.set_removed(status.removed);
   state.set_superseded(status.superseded);
+  state.set_diverged(status.diverged);
+  for (const ServerId peer : status.diverged_peers) state.add_diverged_peers(ServerNumber(peer));
+  AddAcceptedLosses(deps.accepted_losses, status.server, &state);
   state.set_waiting_to_serve(status.waiting_to_serve);
   state.set_membership_changing(status.roster_changing);
   state.set_membership_stalled(status.roster_changing && deps.service->Roster().stalled);

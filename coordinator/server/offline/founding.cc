@@ -4,10 +4,13 @@
 #include <memory>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
@@ -15,6 +18,7 @@
 #include "coordinator/raft/consensus/quorum.h"
 #include "coordinator/raft/storage/data_directory.h"
 #include "coordinator/raft/storage/rocksdb_snapshot.h"
+#include "coordinator/raft/storage/side_file.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/runtime/process/worker_thread.h"
 #include "coordinator/server/config/server_list.h"
@@ -43,6 +47,22 @@ absl::StatusOr<std::unique_ptr<storage::DataDirectory>> OpenStagedDirectory(stor
       &random);
 }
 
+// D16: the staged directory lists the losses of the one that it replaces, and `loss` if that is not empty.
+absl::Status WriteAcceptedLosses(storage::FileSystem* fs, const ServerConfig& config, const storage::DataPaths& staged,
+                                 StorageId id, const std::string& loss) {
+  constexpr size_t kAcceptedLossesMax = 20;
+  std::vector<std::string> lines;
+  // A restore needs nothing from the old directory, so it may be unreadable.
+  if (const absl::StatusOr<storage::StoredState> old = ReadPresentHardState(config); old.ok()) {
+    const std::string text = storage::SideFile::Losses(fs, config.data_dir, old->identity.storage).Read().value_or("");
+    lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
+  }
+  if (!loss.empty()) lines.push_back(absl::StrCat(SystemClock().WallMillis(), " ", Printable(loss)));
+  if (lines.empty()) return absl::OkStatus();
+  if (lines.size() > kAcceptedLossesMax) lines.erase(lines.begin());
+  return storage::SideFile::Losses(fs, staged.data_dir, id).Write(absl::StrJoin(lines, "\n"));
+}
+
 class InstallerSink final : public interfaces::RecordSink {
  public:
   explicit InstallerSink(interfaces::SnapshotInstaller* installer) : installer_(installer) {}
@@ -69,7 +89,7 @@ absl::Status WriteFoundingSnapshot(storage::DataDirectory* directory, const serv
 // The log stays empty; the first start makes it begin after the snapshot (D9).
 absl::Status WriteFoundedDirectory(storage::FileSystem* fs, const storage::DataPaths& staged,
                                    const ServerConfig& config, EnsembleId ensemble, const interfaces::Lineage& lineage,
-                                   service::FoundingState state) {
+                                   const std::string& loss, service::FoundingState state) {
   SYNOD_ASSIGN_OR_RETURN(const auto directory, OpenStagedDirectory(fs, staged, config.id));
   for (const node::Seed& seed : config.seeds) {
     if (seed.server == config.id) state.meta.configuration.members = {{directory->identity(), seed.role, seed.address}};
@@ -80,6 +100,7 @@ absl::Status WriteFoundedDirectory(storage::FileSystem* fs, const storage::DataP
   SYNOD_RETURN_IF_ERROR(directory->hard_state()->Save(stored));
   SYNOD_RETURN_IF_ERROR(directory->SaveFounding(ensemble, state.meta.configuration));
   SYNOD_RETURN_IF_ERROR(WriteFoundingSnapshot(directory.get(), state));
+  SYNOD_RETURN_IF_ERROR(WriteAcceptedLosses(fs, config, staged, directory->identity().storage, loss));
   return WriteServers(fs, staged.data_dir, config.seeds);
 }
 
@@ -185,7 +206,8 @@ absl::StatusOr<Founded> FoundEnsemble(const ServerConfig& config, const storage:
                          service::MakeFoundingState({meta, std::move(records), std::move(bulk)}, plan));
   storage::PosixFileSystem fs;
   SYNOD_ASSIGN_OR_RETURN(const storage::DataPaths staged, storage::BeginSwap(&fs, DataPathsOf(config)));
-  SYNOD_RETURN_IF_ERROR(WriteFoundedDirectory(&fs, staged, config, founded.ensemble, lineage, std::move(state)));
+  SYNOD_RETURN_IF_ERROR(
+      WriteFoundedDirectory(&fs, staged, config, founded.ensemble, lineage, options.loss, std::move(state)));
   SYNOD_ASSIGN_OR_RETURN(founded.set_aside, storage::CommitSwap(&fs, DataPathsOf(config)));
   return founded;
 }
@@ -233,6 +255,12 @@ absl::StatusOr<std::string> Rejoin(const ServerConfig& config) {
     storage::StoredState stored = directory->hard_state()->state();
     stored.was_wiped = true;  // D10: it never forms an ensemble
     SYNOD_RETURN_IF_ERROR(directory->hard_state()->Save(stored));
+    std::string loss;
+    if (present.ok() && present->diverged_at != LogIndex(0)) {
+      loss = absl::StrCat("rejoin committed writes that the other servers lack (found at log index ",
+                          present->diverged_at.value(), ") were set aside in ", config.data_dir, "/synod.superseded-N");
+    }
+    SYNOD_RETURN_IF_ERROR(WriteAcceptedLosses(&fs, config, staged, stored.identity.storage, loss));
   }
   SYNOD_RETURN_IF_ERROR(WriteServers(&fs, staged.data_dir, config.seeds));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> set_aside, storage::CommitSwap(&fs, DataPathsOf(config)));

@@ -23,6 +23,7 @@ struct FoundingOptions {
   EnsembleId lineage;         // 0: the ensemble begins a new one, and fences nobody
   Zxid floor;                 // K5. The ensemble supersedes those of its lineage that have a lower one.
   absl::Duration fence_wait;  // K6: how long it waits to serve once a majority has joined
+  std::string loss = {};      // D16: its kind, a space, and what is given up; empty: nothing is
 };
 
 struct Founded {

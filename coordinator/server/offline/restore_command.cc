@@ -185,7 +185,17 @@ class RestoreRun {
     founding_.lineage = options_.clone ? EnsembleId(0) : lineage();
     founding_.floor = plan_.floor;
     founding_.fence_wait = options_.fence_wait.value_or(wait);
+    if (!options_.clone) founding_.loss = AcceptedLoss();
     return absl::OkStatus();
+  }
+
+  std::string AcceptedLoss() const {
+    const std::string state =
+        absl::StrCat("zxid ", source_.machine->last_zxid().value(), " of ", RestoreTimeText(source_.time_ms));
+    if (!recovering())
+      return absl::StrCat("restore every write after ", state, " was given up; the source was ", source_.origin);
+    return absl::StrCat("recover every write that this server lacked was given up; its ",
+                        source_.damage.empty() ? "log ended at " : "damaged log was read up to ", state);
   }
 
   void PrintSource() const {

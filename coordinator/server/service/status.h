@@ -95,7 +95,7 @@ struct MirrorDescription {
 // StatusReply of proto/synod/v1/ensemble.proto, as far as the service knows it.
 struct ServerStatus {
   ServerId server;
-  std::string role;  // leader, follower, candidate, learner, starting, superseded
+  std::string role;  // leader, follower, candidate, learner, starting, superseded, diverged
   Term term;
   ServerId leader;     // 0: unknown
   bool ready = false;  // a leader that a quorum confirmed lately is known here, and this server is caught up
@@ -126,6 +126,8 @@ struct ServerStatus {
   uint64_t pending_servers = 0;  // listed, but not yet in their role
   bool roster_changing = false;
   bool removed = false;
+  bool diverged = false;  // D15: fenced
+  std::vector<ServerId> diverged_peers;
   MigrationStatus migration;  // while it keeps clients out, `refusal` says so and a healthy server is still `ready`
 };
 

@@ -12,6 +12,7 @@ namespace {
 
 std::string_view RoleName(const node::NodeStatus& status) {
   if (status.lineage.superseded()) return "superseded";
+  if (status.diverged) return "diverged";
   if (!status.started) return "starting";
   switch (status.core.role) {
     case consensus::Role::kLeader:
@@ -83,6 +84,8 @@ ServerStatus StatusReporter::Status() const {
   out.ensemble = status.ensemble;
   out.lineage = status.lineage.IdOr(status.ensemble);
   out.superseded = status.lineage.superseded();
+  out.diverged = status.diverged;
+  out.diverged_peers = status.diverged_peers;
   out.waiting_to_serve = deps_.founding.closed();
   out.fence_wait_remaining = deps_.founding.Remaining(deps_.clock.Monotonic());
   out.state_machine_version = state.version_in_force();

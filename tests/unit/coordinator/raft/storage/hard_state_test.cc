@@ -185,6 +185,14 @@ TEST_F(HardState, OnlyALineageOrAStaleCopyMakesEarlierReleasesRefuseIt) {  // M9
   }
 }
 
+TEST_F(HardState, ADivergedServerIsRefusedByReleasesThatWouldServeFromIt) {  // D15
+  StoredState diverged = Example(1);
+  diverged.diverged_at = LogIndex(7);
+  ASSERT_TRUE(store->Save(diverged).ok());
+  EXPECT_EQ(HardStateStore::Load(&disk, "/d").value()->state(), diverged);
+  EXPECT_TRUE(absl::IsUnimplemented(SlotPair::Load(&disk, {"/d", "hard_state", 0x53485953, 2}, false).status()));
+}
+
 TEST_F(HardState, SlotOfANewerFormatIsRefusedNotMended) {
   std::string bytes = disk.Contents(kA);
   SlotPair::Name name{"/d", "hard_state", 0x53485953};

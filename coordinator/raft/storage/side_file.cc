@@ -1,0 +1,48 @@
+#include "coordinator/raft/storage/side_file.h"
+
+#include <cstdint>
+#include <memory>
+
+#include "coordinator/base/bytes.h"
+#include "coordinator/base/crc32c.h"
+#include "coordinator/base/log.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/raft/storage/checked_read.h"
+
+namespace synod::storage {
+namespace {
+
+constexpr uint8_t kSideFileVersion = 1;
+
+}  // namespace
+
+absl::StatusOr<std::string> SideFile::Read() const {
+  const absl::StatusOr<std::string> bytes = ReadChecked(fs_, path_);
+  if (absl::IsNotFound(bytes.status())) return std::string();
+  SYNOD_RETURN_IF_ERROR(bytes.status());
+  ByteReader in(*bytes);
+  const uint8_t version = in.U8();
+  const StorageId storage(in.U64());
+  const std::string_view contents = in.Blob();
+  const uint32_t checksum = in.U32();
+  if (in.ok() && version == kSideFileVersion && storage == storage_ && checksum == Crc32c(contents))
+    return std::string(contents);
+  SLOG_WARN("ignoring {}: it is corrupt, of another data directory, or of a newer release", path_);
+  return std::string();
+}
+
+absl::Status SideFile::Write(std::string_view contents) const {
+  ByteWriter out;
+  out.U8(kSideFileVersion);
+  out.U64(storage_.value());
+  out.Blob(contents);
+  out.U32(Crc32c(contents));
+  const std::string staged = path_ + ".new";
+  SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, fs_->Open(staged, OpenMode::kCreate));
+  SYNOD_RETURN_IF_ERROR(file->WriteAt(0, out.bytes()));
+  SYNOD_RETURN_IF_ERROR(file->Sync());
+  SYNOD_RETURN_IF_ERROR(fs_->Rename(staged, path_));
+  return fs_->SyncDirectory(directory_);
+}
+
+}  // namespace synod::storage
