@@ -430,7 +430,7 @@ void EnsembleFaults::End() {
     server->Start();
   }
   if (!cast_->changes_roster) return;
-  SupersedeStalledChange();
+  if (!departed_) SupersedeStalledChange();
   // A removed server reports its version once per connection, and only this network can lose that report.
   for (const auto& a : cast_->servers) {
     for (const auto& b : cast_->servers) {

@@ -22,6 +22,10 @@ class EnsembleFaults {
   EnsembleFaults(World* world, SimNetwork* network, const Cast* cast, FaultPlan* plan, RunCounts* counts, Say say);
 
   void Begin();
+  // In some seeds, a minority of the machines goes away for good shortly before the faults end after `busy`. From then
+  // on no operator helps.
+  void PlanDeparture(absl::Duration busy);
+  bool departed() const { return departed_; }
   // Something happened in a server that is worth an interruption.
   void OnMoment(SimServer* server, Moment moment);
   // After every event: a process that vanished is cleared away, and started again later.
@@ -48,6 +52,7 @@ class EnsembleFaults {
   void CrashAny() { Stop(Any(), dice_.Between(50, 2500)); }
   void CrashLeader();
   void CutPower();
+  void Depart();
   void VanishAny();
   void StopAnyInOrder();
   void Pause(SimServer& server, uint64_t most_ms);
@@ -108,6 +113,7 @@ class EnsembleFaults {
   SimServer* fragile_ = nullptr;  // lost something and has not been seen whole again
   bool spoiling_all_ = false;     // is about to
   std::weak_ptr<void> rotting_;   // the process under which a log rots
+  bool departed_ = false;
   bool ended_ = false;
 };
 

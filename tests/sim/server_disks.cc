@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "coordinator/base/check.h"
 #include "coordinator/raft/storage/log_files.h"
 
 namespace synod::sim {
@@ -55,6 +56,22 @@ void ServerDisks::Replace() {
   files_ = std::make_unique<SimDisk>();
   snapshots_ = std::make_unique<MemorySnapshotDisk>();
   spoiled_ = false;
+}
+
+ServerDisks::Image ServerDisks::TakeImage() const {
+  Image image{{}, *snapshots_};
+  for (const std::string& path : files_->Files()) image.files[path] = files_->Contents(path);
+  return image;
+}
+
+void ServerDisks::PutBack(const Image& image) {
+  Replace();
+  for (const auto& [path, bytes] : image.files) {
+    SYNOD_CHECK(files_->CreateDirectories(path.substr(0, path.rfind('/'))).ok());
+    files_->Put(path, bytes);
+  }
+  *snapshots_ = image.snapshots;
+  spoiled_ = true;
 }
 
 void ServerDisks::SetFull(bool full) {

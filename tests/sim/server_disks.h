@@ -1,6 +1,7 @@
 // The disks of a simulated server: what crashes leave of them, and what rots or goes.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -32,6 +33,14 @@ class ServerDisks {
   MemorySnapshotDisk* snapshots() { return snapshots_.get(); }
   // Empty ones in their place.
   void Replace();
+  // A snapshot of the machine's disks, with what a running process has written but not synced.
+  struct Image {
+    std::map<std::string, std::string> files;
+    MemorySnapshotDisk snapshots;
+  };
+  Image TakeImage() const;
+  // REQUIRES that no process uses them.
+  void PutBack(const Image& image);
   // Of a server's log: whose it is, and up to where the server had time to note that it was synced. What rots behind
   // that is taken for torn, as the design says (D5).
   struct Log {

@@ -11,7 +11,15 @@ bool KeepsOrder(const interfaces::PeerMessage& message) {
   return std::holds_alternative<interfaces::Forward>(message) ||
          std::holds_alternative<interfaces::ForwardCredit>(message) ||
          std::holds_alternative<interfaces::ServiceMessage>(message) ||
-         std::holds_alternative<interfaces::RosterNotice>(message);
+         std::holds_alternative<interfaces::RosterNotice>(message) ||
+         std::holds_alternative<interfaces::HistoryReport>(message);
+}
+
+// On a real connection nothing overtakes the first history report (D15). These messages would do harm if they did.
+bool FollowsReport(const interfaces::PeerMessage& message) {
+  return std::holds_alternative<consensus::Message>(message) ||
+         std::holds_alternative<interfaces::SnapshotOffer>(message) ||
+         std::holds_alternative<interfaces::Acknowledged>(message);
 }
 
 bool MayMeet(const interfaces::PeerHello& a, const interfaces::PeerHello& b) {
@@ -112,7 +120,7 @@ void SimNetwork::Connect(ServerId a, ServerId b) {
     return;
   }
   link.up = true;
-  link.lost_ordered = false;
+  link.lost_ordered = link.reported[0] = link.reported[1] = false;
   ++link.epoch;
   link.last_ordered[0] = link.last_ordered[1] = world_->now();
   auto tell = [this](SimTransport* to, SimTransport* of) {
@@ -229,6 +237,12 @@ void SimNetwork::Deliver(absl::Duration delay, uint64_t epoch, consensus::Identi
     if (it == servers_.end() || link.epoch != epoch || Blocked(from.server, to)) {
       ++dropped_;
       if (link.epoch == epoch) link.lost_ordered |= KeepsOrder(message);
+      return;
+    }
+    bool& reported = link.reported[from.server < to ? 0 : 1];
+    reported = reported || std::holds_alternative<interfaces::HistoryReport>(message);
+    if (!reported && FollowsReport(message)) {
+      ++dropped_;
       return;
     }
     SimTransport* transport = it->second;

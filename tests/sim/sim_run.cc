@@ -16,6 +16,8 @@
 #include "tests/sim/fault_plan.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/library_client.h"
+#include "tests/sim/old_copy_run.h"
+#include "tests/sim/quorum_model.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/sim_judge.h"
 
@@ -24,6 +26,7 @@ namespace {
 
 constexpr uint64_t kCostlyChecksEvery = 200;                  // events
 constexpr absl::Duration kLivenessPhase = absl::Seconds(20);  // a client may just have left for half of it
+constexpr uint64_t kOldCopyEvery = 4;                         // seeds
 constexpr size_t kPendingMax = 100'000;                       // messages under way and timers
 
 class Ensemble {
@@ -81,9 +84,11 @@ class Ensemble {
     for (const auto& client : cast_.clients) client->Start();
     for (const auto& follower : cast_.followers) follower->Start();
     faults_.Begin();
+    faults_.PlanDeparture(options_.busy);
     StepUntil(world_.now() + options_.busy, nullptr);
     if (!failure_.empty()) return Result();
     faults_.End();
+    ObserveSurvivors();
     for (const auto& client : cast_.clients) client->Finish();
     const absl::Duration end = world_.now();
     // A slow worker needs most of the phase to read a snapshot in hundreds of tiny chunks, and it may be sent twice.
@@ -91,6 +96,12 @@ class Ensemble {
     // A target without a majority is withdrawn only after that time (M3).
     const absl::Duration withdrawal = cast_.changes_roster ? node::RosterPlanner::kStallTimeout : absl::ZeroDuration();
     StepUntil(world_.now() + kLivenessPhase + withdrawal, [this] { return Quiet(); });
+    if (faults_.departed()) {
+      ObserveSurvivors();
+      const bool must_serve = model_.MustServe();
+      ++counts_[must_serve ? "survivors that had to serve" : "survivors without a sure majority"];
+      if (!must_serve && !Quiet()) return Result();
+    }
     if (failure_.empty() && !Quiet()) Fail(WhyNotQuiet());
     counts_["ms until all was well"] += static_cast<uint64_t>(absl::ToInt64Milliseconds(world_.now() - end));
     if (failure_.empty()) Judge();
@@ -202,6 +213,33 @@ class Ensemble {
 
   // ---- the end ----
 
+  void ObserveSurvivors() {
+    model_.intact.clear();
+    for (const auto& server : cast_.servers) {
+      if (server->retired()) continue;
+      server->Start();  // it may be between two incarnations
+      if (!server->up()) continue;
+      const node::NodeStatus status = server->node()->Status();
+      const bool complete = status.core.damaged.empty() && status.core.vote_end.index == status.core.last;
+      // Only real damage is an excuse.
+      if (complete || !server->disks()->spoiled())
+        model_.intact.emplace(server->id().value(), server->identity().storage.value());
+      std::vector<QuorumModel::Voter> voters;
+      for (const consensus::Member& member : status.configuration.members) {
+        if (member.role == consensus::MemberRole::kVoter)
+          voters.emplace_back(member.identity.server.value(), member.identity.storage.value());
+      }
+      if (!voters.empty()) model_.configurations.insert(std::move(voters));
+    }
+  }
+
+  // Whether it has to end up with the leader's state. Without an operator, a membership change may stay unfinished.
+  bool MustFollow(SimServer& server) {
+    if (server.retired() || !cast_.Listed(server)) return false;
+    if (!faults_.departed() || !cast_.changes_roster) return true;
+    return !server.up() || cast_.Leader()->node()->Status().configuration.IsMember(server.identity());
+  }
+
   // M4: allowed only for the moment in which its clients read the new list.
   static bool ServesThoughRemoved(SimServer& server) {
     const std::optional<Endpoint> endpoint = server.endpoint();
@@ -229,6 +267,7 @@ class Ensemble {
     if (HasChildren(*leader->state_machine(), "/ttl")) return false;  // their time is over soon
     LogIndex applied = leader->node()->Status().core.last;
     for (auto& server : cast_.servers) {
+      if (faults_.departed() && !MustFollow(*server)) continue;
       if (!server->up()) return false;
       node::NodeStatus status = server->node()->Status();
       if (!cast_.Listed(*server)) {
@@ -237,7 +276,7 @@ class Ensemble {
         continue;
       }
       if (!status.started || !status.core.damaged.empty()) return false;
-      if (!cast_.Complete(status)) return false;
+      if (!faults_.departed() && !cast_.Complete(status)) return false;
       if (status.applied != applied || !Ready(*server)) return false;
     }
     return true;
@@ -247,7 +286,7 @@ class Ensemble {
     std::string why = "not quiet long after the faults stopped:";
     for (auto& server : cast_.servers) {
       if (!server->up()) {
-        absl::StrAppend(&why, " [", server->id().value(), " down]");
+        absl::StrAppend(&why, " [", server->id().value(), server->retired() ? " gone]" : " down]");
         continue;
       }
       node::NodeStatus s = server->node()->Status();
@@ -268,7 +307,7 @@ class Ensemble {
   void Judge() {
     statemachine::StateMachine& state = *cast_.Leader()->state_machine();
     for (auto& server : cast_.servers) {
-      if (!cast_.Listed(*server)) continue;
+      if (!MustFollow(*server)) continue;
       statemachine::StateMachine& other = *server->state_machine();
       if (other.digest() != state.digest())
         return Fail(absl::StrCat("the digest of server ", server->id().value(), " differs (D13)"));
@@ -327,6 +366,7 @@ class Ensemble {
   bool parents_there_ = false;
   FaultPlan plan_;
   EnsembleFaults faults_;
+  QuorumModel model_;
   std::map<ServerId, Term> told_;
   Term last_led_term_;
   uint64_t steps_ = 0;
@@ -335,7 +375,15 @@ class Ensemble {
 
 }  // namespace
 
-RunResult RunEnsemble(const RunOptions& options) { return Ensemble(options).Run(); }
+RunResult RunEnsemble(const RunOptions& options) {
+  RunResult result = Ensemble(options).Run();
+  if (!result.failure.empty() || options.seed % kOldCopyEvery != 0 || options.crash_point) return result;
+  const RunResult old_copy = RunOldCopy(options);
+  result.failure = old_copy.failure;
+  result.trace ^= old_copy.trace;
+  for (const auto& [name, count] : old_copy.counts) result.counts[name] += count;
+  return result;
+}
 
 std::string ToString(const RunCounts& counts) {
   std::string text;

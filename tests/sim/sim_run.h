@@ -14,6 +14,8 @@
 //   does (S6, S7).
 // - Within 20 simulated seconds after the faults end (longer if the roster changes): every client completes a write and
 //   a linearizable read, every server of the roster is ready, and Raft's configuration equals the roster.
+//   In a quarter of the seeds a minority never returns; the same is then required of the rest, if quorum_model.h says
+//   so.
 // - Finally (sim_judge.h): the digests agree, queues are empty, the history is linearizable, sequential creates add up,
 //   and nothing expired early. Under ASan, all memory is freed.
 #pragma once
@@ -61,7 +63,7 @@ struct RunResult {
   std::vector<uint64_t> syncs;  // of each server, if it kept its disk
 };
 
-// Deterministic: the same options give the same result and trace.
+// Deterministic: the same options give the same result and trace. Every fourth seed ends with RunOldCopy.
 RunResult RunEnsemble(const RunOptions& options);
 
 }  // namespace synod::sim

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/raft/storage/side_file.h"
 #include "coordinator/state/statemachine/command_codec.h"
 #include "tests/sim/grpc_door.h"
 
@@ -21,6 +22,10 @@ class LoaderSink : public interfaces::RecordSink {
  private:
   interfaces::StateLoader* loader_;
 };
+
+storage::SideFile HistoryFile(SimDisk* disk, const storage::DataDirectory& directory) {
+  return storage::SideFile::History(disk, ServerDisks::kDirectory, directory.identity().storage);
+}
 
 bool Reaches(const consensus::Core& core, consensus::LogEnd end) {
   return core.Status().damaged.empty() && consensus::LogEnd{*core.TermAt(core.last_index()), core.last_index()} >= end;
@@ -165,6 +170,12 @@ bool SimServer::Spoil(Damage damage) {
   return spoiled;
 }
 
+void SimServer::PutBack(const ServerDisks::Image& image) {
+  disks_.PutBack(image);
+  last_written_ = LogIndex(UINT64_MAX);  // the image may have entries that were truncated since
+  owed_ = {};
+}
+
 void SimServer::SetDiskFull(bool full) { disks_.SetFull(full); }
 
 bool SimServer::ReleaseReserve() {
@@ -188,7 +199,7 @@ void SimServer::LookAtDisk() {
 // ---- its lives ----
 
 void SimServer::Start() {
-  if (!up() && !fatal_) Build();
+  if (!up() && !fatal_ && !retired_) Build();
 }
 
 void SimServer::Build() {
@@ -209,9 +220,10 @@ void SimServer::Build() {
   parts.state_machine = std::make_unique<statemachine::StateMachine>(std::move(state_machine));
   const absl::Status opened = OpenStorage(parts);
   if (!opened.ok() && absl::IsDataLoss(opened) && std::exchange(lost_segment_, false)) {
+    parts_.reset();
+    if (unattended_) return Retire();
     // Nothing tells what it acknowledged there: the operator moves the rest away, as the message says.
     ++counts_["operators called"];
-    parts_.reset();
     disks_.Replace();
     return Build();
   }
@@ -239,6 +251,8 @@ void SimServer::Build() {
   start.wiped = parts.directory->was_wiped();
   start.lineage = parts.directory->lineage();
   start.recovered = parts.log->recovered();
+  start.history = HistoryFile(disks_.files(), *parts.directory).Read().value_or("");
+  start.diverged_at = parts.directory->diverged_at();
   counts_["records to repair"] += start.recovered.damaged.size();
   invariants_->Restarted(config.core.self, parts.state_machine->applied_index());
   parts.node = std::make_unique<node::Node>(config, NodeParts(parts), std::move(start));
@@ -297,8 +311,17 @@ node::NodeDependencies SimServer::NodeParts(Parts& parts) {
   deps.save_lineage = [directory = parts.directory.get()](const interfaces::Lineage& lineage) {
     return directory->SaveLineage(lineage);
   };
-  // No fault of the simulator puts an old copy back, so the check must never fire.
-  deps.mark_stale_copy = [] { return absl::InternalError("takes its directory for an old copy (K8)"); };
+  deps.mark_stale_copy = [this] {
+    return options_.old_copies ? parts_->directory->MarkStaleCopy()
+                               : absl::InternalError("takes its directory for an old copy (K8)");
+  };
+  deps.mark_diverged = [this](LogIndex index) {
+    return options_.old_copies ? parts_->directory->MarkDiverged(index)
+                               : absl::InternalError("takes its history for another one than its leader's (D15)");
+  };
+  deps.save_history = [file = HistoryFile(disks_.files(), *parts.directory)](const std::string& marks) {
+    return file.Write(marks);
+  };
   deps.make_raise_version = [](uint32_t version) {
     statemachine::Command command;
     command.operation = statemachine::RaiseVersionOp{version};
@@ -380,6 +403,7 @@ void SimServer::Fail(const absl::Status& why) {
   }
   if (no_room) ++counts_["died of a full disk"];
   if (absl::StrContains(why.message(), "the process is gone") || no_room ||
+      absl::StrContains(why.message(), "runs on an old copy") ||
       (sync_fails_ && absl::StrContains(why.message(), "Input/output error"))) {
     vanished_ = true;
     return;

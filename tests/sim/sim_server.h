@@ -44,6 +44,8 @@ struct ServerOptions {
   absl::Duration upgrade_at;
   bool last_to_upgrade = false;
   size_t spares = 0;  // servers that the founders' lines lack
+  // Old copies of disks may be put back. Otherwise a server that suspects one (K8, D15) fails the run.
+  bool old_copies = false;
   // Of the machine, while nothing slows it down.
   uint32_t clock_per_mille = 1000;
   absl::Duration task_cost;
@@ -81,6 +83,13 @@ class SimServer {
   ServerDisks* disks() { return &disks_; }
   // The disks are replaced by empty ones. REQUIRES crashed.
   void Wipe() { disks_.Replace(); }
+  // The disks return to an earlier state. REQUIRES crashed, and ServerOptions::old_copies.
+  void PutBack(const ServerDisks::Image& image);
+  // The machine never starts again. REQUIRES crashed.
+  void Retire() { retired_ = true; }
+  bool retired() const { return retired_; }
+  // From now on a server that asks for an operator stays down.
+  void LeaveUnattended() { unattended_ = true; }
   // REQUIRES crashed, but for records of the log. False: there is nothing of that kind.
   bool Spoil(Damage damage);
   bool SpoilRecords(LogIndex first, LogIndex last) { return disks_.SpoilRecords(first, last, log_, &random_); }
@@ -171,6 +180,8 @@ class SimServer {
   uint32_t slow_syncs_ = 1;
   absl::Duration next_sync_hangs_;
   bool vanished_ = false;
+  bool retired_ = false;
+  bool unattended_ = false;
   bool sync_fails_ = false;    // is to fail, or did, since the last start
   bool lost_segment_ = false;  // of its log, since it last opened its disks
   std::unique_ptr<Parts> parts_;

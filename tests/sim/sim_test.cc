@@ -106,7 +106,10 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "large multis refused",
                                  "sasl ACLs",
                                  "sasl ACLs refused",
-                                 "idle znodes removed"}) {
+                                 "idle znodes removed",
+                                 "survivors that had to serve",
+                                 "old copies that split the history",
+                                 "old copies that lost nothing"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
