@@ -14,9 +14,15 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/text_width.h"
+#include "coordinator/client/broker_znodes.h"
 
 namespace synod::cli {
 namespace {
+
+bool MayBelongToBrokers(std::string_view path) {
+  const std::string_view root = path.substr(0, path.find('/', 1));
+  return std::ranges::find(client::kClusterRoots, root) != client::kClusterRoots.end();
+}
 
 bool IsNumber(const std::string& cell) {
   double number = 0;
@@ -161,6 +167,11 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
       text += ": the ACL of " + path +
               " (or of its parent) does not allow this operation; `synod acl get` shows the ACL, `synod whoami` shows "
               "your identities, and --auth digest:USER:PASSWORD adds one";
+      if (MayBelongToBrokers(path)) {
+        text +=
+            ". With zookeeper.set.acl=true, the brokers' znodes need the brokers' credentials or a super user's "
+            "(--cert or --auth-file); the administrator token is not enough";
+      }
       break;
     case ErrorCode::kAuthFailed:
       text += ": credentials are missing or were rejected; pass --auth digest:USER:PASSWORD";

@@ -87,7 +87,7 @@ int ListLiveBrokers(Environment& env, std::shared_ptr<const KafkaSecurity> secur
   }
   for (const auto& [id, load] : CountLoads(cluster.topics)) brokers[id].load = load;
   for (const auto& [name, topic] : cluster.topics) {
-    for (const auto& [index, p] : topic.partitions) health.AddPartition(name, p.leader, p.replicas, p.in_sync);
+    for (const auto& [index, p] : topic.partitions) health.AddPartition({name, index}, p.leader, p.replicas, p.in_sync);
   }
   // Kafka's metadata leaves out the topics that this user may not describe.
   for (const auto& [id, duties] : stored.duties) {

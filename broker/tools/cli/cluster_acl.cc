@@ -10,8 +10,7 @@ client::Result<ClusterAcl> ClusterAcl::Read(client::BlockingClient& client) {
   if (!node.ok()) return node.error();
   for (const client::AclEntry& entry : node->acl) {
     if (entry.scheme == "digest" && entry.id.ends_with(":x")) {
-      return client::Error{client::ErrorCode::kNoAuth, client::Effect::kNotDone,
-                           "the cluster's znodes are protected; use the brokers' credentials or a super user's"};
+      return client::Error{client::ErrorCode::kNoAuth, client::Effect::kNotDone, "the cluster's znodes are protected"};
     }
   }
   return ClusterAcl(client::OwnersOf(node->acl));

@@ -10,6 +10,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/exit_code.h"
 #include "coordinator/cli/format.h"
+#include "coordinator/client/broker_znodes.h"
 
 namespace synod::cli {
 namespace {
@@ -47,12 +48,13 @@ absl::StatusOr<std::optional<client::NodeValue>> ClusterZnodes::Get(std::string_
 
 absl::Status ClusterZnodes::Commit(std::vector<client::Operation> operations, const std::string& subject) {
   const auto acl = ClusterAcl::Read(client_);
-  if (!acl.ok()) return ClusterZnodeStatus(acl.error(), subject);
+  if (!acl.ok()) return ClusterZnodeStatus(acl.error(), client::kAclOwnerPath);
+  const std::string first_path = operations.empty() ? subject : operations.front().path;
   const auto outcome = client_.Multi(acl->Apply(std::move(operations)));
   const client::Error error = outcome.ok() ? outcome->error : outcome.error();
   if (error.code == client::ErrorCode::kBadVersion)
     return absl::AbortedError(subject + " has changed meanwhile; run the command again");
-  return ClusterZnodeStatus(error, subject);
+  return ClusterZnodeStatus(error, error.code == client::ErrorCode::kNoAuth ? first_path : subject);
 }
 
 absl::StatusOr<bool> ClusterZnodes::HasFeature(std::string_view feature) {

@@ -15,6 +15,7 @@ void AddGroup(CLI::App& app, Environment& env, Run& run);        // group_comman
 void AddTransaction(CLI::App& app, Environment& env, Run& run);  // transaction_commands.cc
 void AddBroker(CLI::App& app, Environment& env, Run& run);       // broker_commands.cc
 void AddLink(CLI::App& app, Environment& env, Run& run);         // links/link_command.cc
+void AddLoss(CLI::App& app, Environment& env, Run& run);         // loss_commands.cc
 void AddUser(CLI::App& app, Environment& env, Run& run);         // user_commands.cc
 void AddProduce(CLI::App& app, Environment& env, Run& run);      // produce_command.cc
 void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_command.cc

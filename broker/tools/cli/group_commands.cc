@@ -89,8 +89,8 @@ absl::StatusOr<GroupProgress> ProgressOf(BrokerConnections& brokers, const Group
     topics.insert(partition.topic);
   }
   SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector(topics.begin(), topics.end())));
-  SYNOD_ASSIGN_OR_RETURN(const auto starts, OffsetsFromLeaders(brokers, partitions, kafka::kEarliest));
-  SYNOD_ASSIGN_OR_RETURN(const auto ends, OffsetsFromLeaders(brokers, partitions, kafka::kLatest));
+  SYNOD_ASSIGN_OR_RETURN(const KnownOffsets known, KnownOffsetsOf(brokers, partitions));
+  const auto& [starts, ends] = known;
   std::set<std::string> deleted;
   for (const auto& [name, topic] : brokers.metadata().topics) {
     absl::Status status = BrokerStatus(topic.error_code, name);

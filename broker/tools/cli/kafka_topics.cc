@@ -1,5 +1,7 @@
 #include "broker/tools/cli/kafka_topics.h"
 
+#include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
@@ -9,16 +11,19 @@
 namespace synod::cli {
 namespace {
 
+bool IsPassingError(int16_t error_code) {
+  using enum broker::ErrorCode;
+  constexpr std::array kPassing = {kUnknownTopicOrPartition, kLeaderNotAvailable, kNotLeaderOrFollower,
+                                   kReplicaNotAvailable,     kKafkaStorageError,  kOffsetNotAvailable};
+  return std::ranges::find(kPassing, static_cast<broker::ErrorCode>(error_code)) != kPassing.end();
+}
+
 // Aborted: a leader is gone, or has just changed.
 absl::StatusOr<Offsets> OffsetsOfAllLed(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                         int64_t time, kafka::Isolation isolation) {
-  using enum broker::ErrorCode;
   SYNOD_ASSIGN_OR_RETURN(auto listed, RetryIfUnavailable(OffsetsFromLeaders(brokers, partitions, time, isolation)));
   const absl::Status status = BrokerStatus(listed.error_code, "offsets");
-  for (const broker::ErrorCode passing : {kUnknownTopicOrPartition, kLeaderNotAvailable, kNotLeaderOrFollower,
-                                          kReplicaNotAvailable, kKafkaStorageError, kOffsetNotAvailable}) {
-    if (listed.error_code == Code(passing)) return absl::AbortedError(status.message());
-  }
+  if (IsPassingError(listed.error_code)) return absl::AbortedError(status.message());
   SYNOD_RETURN_IF_ERROR(status);
   return std::move(listed.offsets);
 }
@@ -86,6 +91,30 @@ absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(BrokerConnections& broke
     all.Merge(std::move(listed));
   }
   return all;
+}
+
+absl::StatusOr<KnownOffsets> KnownOffsetsOf(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions) {
+  constexpr absl::Duration kNewLeaderWait = absl::Seconds(3);
+  std::set<std::string> topics;
+  for (const TopicPartition& partition : partitions) topics.insert(partition.topic);
+  const absl::Duration deadline =
+      client::MonotonicNow() + std::min(kNewLeaderWait, absl::Milliseconds(brokers.timeout_ms()));
+  while (true) {
+    KnownOffsets known;
+    bool may_learn_more = false;
+    for (const auto& [leader, led] : brokers.ByLeader(partitions)) {
+      for (const int64_t time : {kafka::kEarliest, kafka::kLatest}) {
+        auto listed = OffsetsFromLeaders(brokers, led, time);
+        if (!listed.ok() && !absl::IsUnavailable(listed.status())) return listed.status();
+        if (!listed.ok()) continue;
+        may_learn_more |= IsPassingError(listed->error_code);
+        (time == kafka::kEarliest ? known.first : known.end).Merge(*std::move(listed));
+      }
+    }
+    if (!may_learn_more || client::MonotonicNow() >= deadline) return known;
+    absl::SleepFor(absl::Milliseconds(100));
+    SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector(topics.begin(), topics.end())));
+  }
 }
 
 }  // namespace synod::cli

@@ -39,4 +39,11 @@ absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(
     BrokerConnections& brokers, const std::vector<TopicPartition>& partitions, int64_t time,
     kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
 
+// For descriptions, which must work in an outage. A partition is missing if its leader does not tell that offset.
+struct KnownOffsets {
+  kafka::ListedOffsets first, end;
+};
+// `brokers` has the metadata of their topics. A leader that was just elected gets a moment to answer.
+absl::StatusOr<KnownOffsets> KnownOffsetsOf(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions);
+
 }  // namespace synod::cli

@@ -8,6 +8,7 @@
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/election_preview.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/client/partitions.h"
 #include "coordinator/cli/format.h"
@@ -19,7 +20,7 @@ namespace {
 struct PartitionOptions {
   std::vector<std::string> topics;  // TOPIC or TOPIC:0,2
   std::string before;
-  bool execute = false, unclean = false, force = false;
+  bool execute = false, unclean = false, force = false, dry_run = false;
 };
 
 // Sorted. FailedPrecondition: one does not exist.
@@ -133,14 +134,51 @@ int DeleteOldRecords(Environment& env, const PartitionOptions& o) {
   return code;
 }
 
+// It reads only znodes, because Kafka's protocol does not tell the logs of a partition without a leader.
+absl::Status PreviewUncleanElection(Environment& env, client::BlockingClient* client,
+                                    const std::vector<std::string>& texts) {
+  StoredClusterReader reader(client, client::ReadStrength::kLinearizable);
+  SYNOD_ASSIGN_OR_RETURN(const StoredCluster stored, reader.ReadAll());
+  std::set<TopicPartition> chosen;
+  for (const std::string& text : texts) {
+    SYNOD_ASSIGN_OR_RETURN(const TopicChoice choice, ParseTopicChoice(text));
+    if (const TopicPartition last{choice.topic, choice.partitions.empty() ? 0 : *choice.partitions.rbegin()};
+        !stored.partitions.contains(last)) {
+      return absl::FailedPreconditionError(
+          ToString(last) + " does not exist; see `synod topic list`. --servers must include the brokers' chroot");
+    }
+    for (const auto& [name, partition] : stored.health.leaderless) {
+      if (name.topic != choice.topic || (!choice.partitions.empty() && !choice.partitions.contains(name.partition)))
+        continue;
+      if (stored.IsRecovering(name))
+        return absl::FailedPreconditionError(ToString(name) + " waits for its recovery; see `synod topic recover`");
+      chosen.insert(name);
+    }
+  }
+  if (chosen.empty()) env.Notice("each partition already has a leader");
+  return PrintElectionPreviews(env, reader, stored, {chosen.begin(), chosen.end()});
+}
+
+int ElectDryRun(Environment& env, const PartitionOptions& o) {
+  if (!env.settings.brokers.empty())
+    env.Notice("--brokers does not choose the cluster: the dry run reads the ensemble at " + env.settings.servers);
+  client::BlockingClient* const client = env.Reader();
+  if (client == nullptr) return kExitUsage;
+  if (const absl::Status shown = PreviewUncleanElection(env, client, o.topics); !shown.ok()) return env.Fail(shown);
+  env.Notice("this was a dry run; nothing was changed");
+  return kExitOk;
+}
+
 int ElectPartitionLeaders(Environment& env, const PartitionOptions& o) {
+  if (o.dry_run) return ElectDryRun(env, o);
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
   BrokerConnections& brokers = *access.brokers;
   const auto partitions = NamedPartitions(brokers, o.topics);
   if (!partitions.ok()) return env.Fail(partitions.status());
   if (o.unclean && env.io.in_is_terminal && !o.force &&
-      !env.Confirm("An unclean election loses the acknowledged records that the new leader lacks. Continue?"))
+      !env.Confirm("An unclean election loses the acknowledged records that the new leader lacks; --dry-run shows "
+                   "them. Continue?"))
     return env.Refuse("no leader was elected");
   const auto outcomes = brokers.SendOnce(ControllerOf(brokers), [&](auto& controller) {
     return kafka::ElectLeaders(controller, o.unclean ? kafka::Election::kUnclean : kafka::Election::kPreferred,
@@ -193,12 +231,15 @@ void AddPartitionVerbs(CLI::App& topic, Environment& env, Run& run) {
       add("elect", "Elect the preferred leaders of partitions, or hold an unclean election", &ElectPartitionLeaders);
   CLI::Option* const names =
       elect->add_option("TOPIC", o->topics, "TOPIC, or TOPIC:0,2 for some partitions (default: all topics)");
-  elect
-      ->add_flag("--unclean", o->unclean,
-                 "Give partitions without a leader one that is not in sync; this can lose records")
-      ->needs(names);
+  CLI::Option* const unclean =
+      elect
+          ->add_flag(
+              "--unclean", o->unclean,
+              "Let the running replica with the most recent log lead where there is no leader; this can lose records")
+          ->needs(names);
+  elect->add_flag("--dry-run", o->dry_run, "Print what each partition may lose, and change nothing")->needs(unclean);
   elect->add_flag("-f,--force", o->force, "Do not ask for confirmation on a terminal");
-  elect->footer("Examples:\n  synod topic elect\n  synod topic elect orders:2 --unclean");
+  elect->footer("Examples:\n  synod topic elect\n  synod topic elect orders:2 --unclean --dry-run");
 }
 
 }  // namespace synod::cli

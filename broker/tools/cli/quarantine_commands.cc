@@ -9,9 +9,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/cluster_acl.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/quarantined_topics.h"
@@ -20,6 +22,7 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
+#include "coordinator/client/broker_znodes.h"
 
 namespace synod::cli {
 namespace {
@@ -133,10 +136,12 @@ std::string Holdings(const QuarantinedTopic& topic) {
 int CommitForTopic(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
                    std::vector<std::vector<client::Operation>> multis, const char* json_name, const std::string& text) {
   const client::Result<ClusterAcl> acl = ClusterAcl::Read(client);
-  if (!acl.ok()) return env.Fail(acl.error(), "the topic " + topic.name);
+  if (!acl.ok()) return env.Fail(acl.error(), client::kAclOwnerPath);
   for (std::vector<client::Operation>& operations : multis) {
+    const std::string first_path = operations.front().path;
     const auto outcome = client.Multi(acl->Apply(std::move(operations)));
     const client::Error error = outcome.ok() ? outcome->error : outcome.error();
+    if (error.code == client::ErrorCode::kNoAuth) return env.Fail(error, first_path);
     if (!error.ok()) return env.Fail(error, "the topic " + topic.name);
   }
   const JsonValue json = {{"topic", topic.name}, {"id", topic.id.ToString()}, {json_name, true}};
@@ -157,17 +162,23 @@ int ReadChildNames(Environment& env, client::BlockingClient& client, const std::
   return error.ok() || error.code == client::ErrorCode::kNoNode ? kExitOk : env.Fail(error, path);
 }
 
-// Refuses if some records of the topic may be in a replica that an adoption would erase or truncate. Returns the exit
-// code.
-int CheckAllReported(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic) {
+// Why some records of a topic may be in a replica that an adoption would erase or truncate. Empty: they are not.
+struct UnreportedRecords {
+  std::string problem, remedy;
+};
+
+// Returns the exit code.
+int FindUnreported(Environment& env, client::BlockingClient& client, const QuarantinedTopic& topic,
+                   UnreportedRecords* found) {
   if (topic.MissingPartitions() > 0) {
-    return env.Refuse(absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ",
-                                   topic.name,
-                                   "; start the brokers that hold them, or use --partial to recreate them empty"));
+    *found = {absl::StrCat("no broker reports ", topic.MissingPartitions(), " of the partitions of ", topic.name),
+              "start the brokers that hold them, or use --partial to recreate them empty"};
+    return kExitOk;
   }
   if (const std::string replica = topic.UnreadableReplica(); !replica.empty()) {
-    return env.Refuse(absl::StrCat(replica, " cannot be read and may have the latest records of ", topic.name,
-                                   "; see that broker's log, fix the cause and restart it, or use --partial"));
+    *found = {absl::StrCat(replica, " cannot be read and may have the latest records of ", topic.name),
+              "see that broker's log, fix the cause and restart it, or use --partial"};
+    return kExitOk;
   }
   std::set<std::string> silent;
   std::set<std::string> running;
@@ -178,8 +189,9 @@ int CheckAllReported(Environment& env, client::BlockingClient& client, const Qua
   for (const std::string& broker : running) silent.erase(broker);
   for (const int32_t broker : topic.Brokers()) silent.erase(absl::StrCat(broker));
   if (silent.empty()) return kExitOk;
-  return env.Refuse(absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ",
-                                 topic.name, "; start it, or use --partial, which leaves its replicas in quarantine"));
+  *found = {absl::StrCat("broker ", *silent.begin(), " is not running and may have the latest records of ", topic.name),
+            "start it, or use --partial, which leaves its replicas in quarantine"};
+  return kExitOk;
 }
 
 int AdoptTopic(Environment& env, const QuarantineOptions& o) {
@@ -195,15 +207,24 @@ int AdoptTopic(Environment& env, const QuarantineOptions& o) {
                                        ? " with this ID; a replica leaves quarantine when it is assigned to its broker"
                                        : "; delete it before you adopt the quarantined topic"));
   }
-  if (const int code = o.partial ? kExitOk : CheckAllReported(env, *client, topic); code != kExitOk) return code;
+  UnreportedRecords unreported;
+  if (const int code = FindUnreported(env, *client, topic, &unreported); code != kExitOk) return code;
+  if (!unreported.problem.empty() && !o.partial) return env.Refuse(unreported.problem + "; " + unreported.remedy);
   const std::string config_path = cluster::TopicConfigPath(topic.name);
   const auto config = ReadIfThere(*client, config_path);
   if (!config.ok()) return env.Fail(config.error(), config_path);
   const std::string question = absl::StrCat("Adopt ", o.name, " (", Holdings(topic),
                                             ")? Replicas on brokers that are not listed will not be used.");
   if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was adopted");
-  return CommitForTopic(env, *client, topic, AdoptionOf(topic, ConfigWithoutRetention(config->value_or("")), resume),
-                        "adopted", absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
+  auto multis = AdoptionOf(topic, ConfigWithoutRetention(config->value_or("")), resume);
+  // A copy of truncated records never had another replica.
+  if (!unreported.problem.empty() &&
+      !absl::StrContains(topic.name, absl::StrCat("-truncated-", topic.Brokers().front(), "-"))) {
+    AddAcceptedLoss(LossOfPartialAdoption(topic, "`synod topic adopt --partial` ran although " + unreported.problem),
+                    &multis.back());
+  }
+  return CommitForTopic(env, *client, topic, std::move(multis), "adopted",
+                        absl::StrCat("Adopted ", o.name, " (", Holdings(topic), ") with retention off"));
 }
 
 int PurgeTopic(Environment& env, const QuarantineOptions& o) {

@@ -97,6 +97,20 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
   return true;
 }
 
+broker::cluster::Loss LossOfPartialAdoption(const QuarantinedTopic& topic, std::string reason) {
+  broker::cluster::Loss loss{.kind = broker::cluster::kLeftOutLoss, .reason = std::move(reason)};
+  const int64_t count = std::ssize(topic.partitions) + topic.MissingPartitions();
+  for (int32_t index = 0; index < count; ++index) {
+    std::pair<int32_t, int64_t> newest(-1, 0);
+    if (const auto replicas = topic.partitions.find(index); replicas != topic.partitions.end()) {
+      for (const QuarantinedReplica& replica : replicas->second)
+        newest = std::max(newest, std::pair(replica.last_epoch, replica.end_offset));
+    }
+    loss.Add({{topic.name, index}, newest.second});
+  }
+  return loss;
+}
+
 std::string ConfigWithoutRetention(const std::string& config) {
   std::map<std::string, std::string> values = cluster::SalvageConfig(config);
   values.emplace("cleanup.policy", "delete");  // the brokers' default may be compact

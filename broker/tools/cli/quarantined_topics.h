@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/losses.h"
 #include "broker/model/ids.h"
 #include "coordinator/client/types.h"
 
@@ -46,6 +47,8 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
 // state. `resume`: the znode holds that already.
 std::vector<std::vector<client::Operation>> AdoptionOf(const QuarantinedTopic& topic, const std::string& config,
                                                        bool resume);
+// What may be missing if the topic is adopted without some replicas: all after the reported logs.
+broker::cluster::Loss LossOfPartialAdoption(const QuarantinedTopic& topic, std::string reason);
 std::string ConfigWithoutRetention(const std::string& config);
 std::string AdoptionPlaceholder(const QuarantinedTopic& topic);
 

@@ -1,4 +1,5 @@
 // topic recover: shows which brokers the partitions wait for, and gives up on some of them (K12, B26).
+#include <algorithm>
 #include <memory>
 #include <ostream>
 #include <set>
@@ -11,7 +12,9 @@
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/election_preview.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/subtree.h"
@@ -26,7 +29,7 @@ constexpr int kRecoverAttempts = 20;  // the controller writes the same znode
 struct RecoverOptions {
   std::string name;
   std::vector<int32_t> without;
-  bool force = false;
+  bool force = false, dry_run = false;
 };
 
 struct RecoveryWait {
@@ -90,8 +93,27 @@ client::Error AddBrokersToLeaveOut(client::BlockingClient& client, const std::st
   return error;
 }
 
+absl::Status PreviewRecovery(Environment& env, client::BlockingClient* client, const std::set<std::string>& topics,
+                             const std::vector<int32_t>& without) {
+  StoredClusterReader reader(client, client::ReadStrength::kLinearizable);
+  SYNOD_ASSIGN_OR_RETURN(const StoredCluster stored, reader.ReadAll());
+  std::vector<broker::TopicPartition> partitions;
+  std::set<int32_t> still_awaited;
+  for (const auto& [name, partition] : stored.health.leaderless) {
+    const auto awaited = [&waits = partition.waits](int32_t id) { return waits.contains(id); };
+    if (!topics.contains(name.topic) || std::ranges::none_of(without, awaited)) continue;
+    partitions.push_back(name);
+    for (const auto& [id, reason] : partition.waits) {
+      if (std::ranges::count(without, id) == 0) still_awaited.insert(id);
+    }
+  }
+  SYNOD_RETURN_IF_ERROR(PrintElectionPreviews(env, reader, stored, partitions));
+  if (!still_awaited.empty()) env.Notice("partitions would still wait for " + kafka::BrokerNames(still_awaited));
+  return absl::OkStatus();
+}
+
 int RecoverTopics(Environment& env, const RecoverOptions& o) {
-  client::BlockingClient* client = o.without.empty() ? env.Reader() : env.Session();
+  client::BlockingClient* client = o.without.empty() || o.dry_run ? env.Reader() : env.Session();
   if (client == nullptr) return kExitUsage;
   std::vector<RecoveryWait> waits;
   if (const int code = ReadRecoveryWaits(env, *client, o.name, &waits); code != kExitOk) return code;
@@ -112,16 +134,25 @@ int RecoverTopics(Environment& env, const RecoverOptions& o) {
                                      "; `synod topic recover` lists the partitions that wait"));
     }
   }
-  const std::string brokers = absl::StrJoin(o.without, ", ");
-  const std::string question = absl::StrCat("Recover ", topics.size(), " topics without broker ", brokers,
-                                            "? Records that only it has are lost. If it is cut off, stop it first.");
-  if (env.io.in_is_terminal && !o.force && !env.Confirm(question)) return env.Refuse("nothing was changed");
+  const bool asks = env.io.in_is_terminal && !o.force;
+  const absl::Status shown =
+      o.dry_run || (asks && !env.settings.json) ? PreviewRecovery(env, client, topics, o.without) : absl::OkStatus();
+  if (!shown.ok()) return env.Fail(shown);
+  if (o.dry_run) {
+    env.Notice("this was a dry run; nothing was changed");
+    return kExitOk;
+  }
+  const std::string brokers = kafka::BrokerNames({o.without.begin(), o.without.end()});
+  const std::string question =
+      absl::StrCat("Recover ", topics.size(), " topics without ", brokers,
+                   "? Records that no other replica has are lost. Stop a broker that is only cut off first.");
+  if (asks && !env.Confirm(question)) return env.Refuse("nothing was changed");
   for (const std::string& topic : topics) {
     const client::Error error = AddBrokersToLeaveOut(*client, topic, o.without);
-    if (!error.ok()) return env.Fail(error, "the topic " + topic);
+    if (!error.ok()) return env.Fail(error, cluster::RecoveryStatusPath(topic));
     const JsonValue json = {{"topic", topic}, {"without", o.without}};
     env.io.out << (env.settings.json ? JsonText(json)
-                                     : absl::StrCat("Recovering ", Printable(topic), " without broker ", brokers))
+                                     : absl::StrCat("Recovering ", Printable(topic), " without ", brokers))
                << std::endl;
   }
   return kExitOk;
@@ -134,9 +165,13 @@ void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run) {
   CLI::App* verb =
       topic.add_subcommand("recover", "List the partitions that wait for a broker's log, or recover them without it");
   verb->add_option("TOPIC", o->name, "Name of the topic; default: all topics");
-  verb->add_option("--without", o->without, "Stop waiting for this broker; records that only it has are lost")
-      ->type_name("BROKER")
-      ->allow_extra_args(false);
+  CLI::Option* without =
+      verb->add_option("--without", o->without,
+                       "Stop waiting for these brokers, such as 2,3; records that only they have are lost")
+          ->type_name("BROKER")
+          ->delimiter(',')
+          ->allow_extra_args(false);
+  verb->add_flag("--dry-run", o->dry_run, "Print what each partition may lose, and change nothing")->needs(without);
   verb->add_flag("-f,--force", o->force, "Do not ask for confirmation on a terminal");
   verb->callback([o, &env, &run] { run = [o, &env] { return RecoverTopics(env, *o); }; });
 }

@@ -46,9 +46,14 @@ class StoredClusterMonitor final : public BrokerMonitor {
     StoredClusterReader reader(client_, quorum ? client::ReadStrength::kLinearizable : client::ReadStrength::kLocal,
                                cancelled);
     std::vector<BrokerReport> reports;
+    bool found = false;
     const auto add = [&](const std::string& root) -> absl::Status {
       SYNOD_ASSIGN_OR_RETURN(StoredCluster cluster, reader.ReadAll(root));
-      if (!cluster.exists) return absl::OkStatus();
+      found |= cluster.exists;
+      const auto& losses = cluster.health.losses = reader.ReadLosses(root);
+      if (!losses.ok() && !absl::IsPermissionDenied(losses.status())) return losses.status();
+      if (!cluster.exists && losses.ok() && std::ranges::all_of(*losses, &broker::cluster::Loss::acknowledged))
+        return absl::OkStatus();
       const std::set<int32_t> skipped = security_ != nullptr ? Contact(cancelled, &cluster) : std::set<int32_t>();
       reports.push_back(ReportOf(root, cluster.health));
       if (!skipped.empty()) {
@@ -58,7 +63,7 @@ class StoredClusterMonitor final : public BrokerMonitor {
       return absl::OkStatus();
     };
     SYNOD_RETURN_IF_ERROR(add(""));
-    if (!reports.empty() || !chroot_.empty()) return reports;
+    if (found || !chroot_.empty()) return reports;
     if (!roots_.has_value()) {
       SYNOD_ASSIGN_OR_RETURN(roots_, reader.FindRoots());
     }
@@ -104,8 +109,11 @@ class StoredClusterMonitor final : public BrokerMonitor {
     report.stopped = IdVector(health.Stopped());
     for (const auto& [id, reason] : health.unreachable) report.unreachable.push_back(id);
     report.partitions = health.partitions;
-    report.without_leader = health.without_leader;
+    report.without_leader = health.leaderless.size();
     report.under_replicated = health.under_replicated;
+    report.unacknowledged_losses = std::nullopt;
+    if (health.losses.ok())
+      report.unacknowledged_losses = std::ranges::count(*health.losses, false, &broker::cluster::Loss::acknowledged);
     return report;
   }
 
@@ -118,6 +126,14 @@ class StoredClusterMonitor final : public BrokerMonitor {
 };
 
 }  // namespace
+
+bool StoredCluster::IsRecovering(const broker::TopicPartition& name) const {
+  const auto status = recoveries.find(name.topic);
+  if (status == recoveries.end() || status->second.history == partitions.at(name).state->history) return false;
+  return std::ranges::any_of(status->second.waiting, [&name](const auto& wait) {
+    return std::ranges::binary_search(wait.second, name.partition);
+  });
+}
 
 std::vector<broker::cluster::PartitionInfo> StoredCluster::PartitionsIn(const std::string& topic_znode) const {
   auto topic = broker::cluster::DecodeTopic(topic_znode);
@@ -251,25 +267,50 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
   cluster.health.has_controller =
       results.back().error == client::ErrorCode::kOk || results.back().error == client::ErrorCode::kNoAuth;
   cluster.controller = layout::DecodeController(results.back().data.value_or("")).value_or(broker::kNoBroker);
+  SYNOD_ASSIGN_OR_RETURN(const auto recoveries,
+                         Children(root + std::string(layout::kRecoveryStatusesPath), /*with_data=*/true));
+  for (const client::ListEntry& topic : recoveries)
+    cluster.recoveries[topic.name] =
+        layout::DecodeRecoveryStatus(topic.data.value_or("")).value_or(layout::RecoveryStatus());
   size_t i = 0;
   for (auto& [name, info] : cluster.partitions) {
     if (results[i].error == client::ErrorCode::kNoAuth) return HiddenZnode(reads[i].path);
     info.state = layout::DecodePartitionState(results[i++].data.value_or(""), 0).value_or(layout::PartitionState());
-    cluster.health.AddPartition(name.topic, info.state->leader.value(), broker::Numbers(info.replicas),
-                                broker::Numbers(info.state->isr), broker::Numbers(info.adding));
+    const broker::BrokerId leader = cluster.IsRecovering(name) ? broker::kNoBroker : info.state->leader;
+    cluster.health.AddPartition(name, leader.value(), broker::Numbers(info.replicas), broker::Numbers(info.state->isr),
+                                broker::Numbers(info.adding));
   }
+  for (auto& [name, partition] : cluster.health.leaderless)
+    partition.unreadable = broker::Numbers(cluster.partitions.at(name).offline);
+  for (const auto& [topic, status] : cluster.recoveries) cluster.health.AddWaits(topic, status);
+  cluster.health.knows_waits = true;
   SYNOD_RETURN_IF_ERROR(ReadLinks(root, &cluster.health));
-  if (cluster.health.without_leader == 0) return cluster;
-  SYNOD_ASSIGN_OR_RETURN(const auto recoveries,
-                         Children(root + std::string(layout::kRecoveryStatusesPath), /*with_data=*/true));
-  for (const client::ListEntry& topic : recoveries) {
-    const auto status = layout::DecodeRecoveryStatus(topic.data.value_or("")).value_or(layout::RecoveryStatus());
-    for (const auto& [cause, partitions] : status.waiting) {
-      if (partitions.empty()) continue;
-      cluster.health.waits.insert({cause.first.value(), {absl::StrCat(topic.name, "-", partitions[0]), cause.second}});
+  return cluster;
+}
+
+absl::StatusOr<std::vector<broker::cluster::Loss>> StoredClusterReader::ReadLosses(const std::string& root) {
+  SYNOD_ASSIGN_OR_RETURN(const auto entries,
+                         Children(root + std::string(broker::cluster::kLossesPath), /*with_data=*/true));
+  std::vector<broker::cluster::Loss> losses;
+  losses.reserve(entries.size());
+  for (const client::ListEntry& entry : entries)
+    losses.push_back(broker::cluster::DecodeLossOrUnreadable(entry.name, entry.data.value_or(""), entry.stat->version));
+  kafka::SortLosses(&losses);
+  return losses;
+}
+
+absl::StatusOr<std::map<std::string, broker::cluster::RecoveryReports>> StoredClusterReader::ReadReports(
+    const StoredCluster& cluster) {
+  std::map<std::string, broker::cluster::RecoveryReports> reports;
+  for (const auto& [id, info] : cluster.brokers) {
+    const std::string any = broker::cluster::RecoveryReportPath(id, "");
+    SYNOD_ASSIGN_OR_RETURN(const auto topics, Children(any.substr(0, any.rfind('/')), /*with_data=*/true));
+    for (const client::ListEntry& topic : topics) {
+      auto report = broker::cluster::DecodeRecoveryReport(topic.data.value_or(""));
+      if (report.ok() && report->czxid == info.registration.czxid) reports[topic.name][id] = *std::move(report);
     }
   }
-  return cluster;
+  return reports;
 }
 
 absl::Status StoredClusterReader::ReadLinks(const std::string& root, kafka::ClusterHealth* health) {

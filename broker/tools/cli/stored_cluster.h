@@ -27,7 +27,10 @@ struct StoredCluster {
   // Only from ReadAll. Each partition has a state, which is empty before its first election.
   std::map<broker::TopicPartition, broker::cluster::PartitionInfo> partitions;
   broker::BrokerId controller = broker::kNoBroker;
+  std::map<std::string, broker::cluster::RecoveryStatus> recoveries;  // by topic
 
+  // Whether the partition waits for its recovery after a restore, so that its state is not in force (K12).
+  bool IsRecovering(const broker::TopicPartition& name) const;
   // Decodes a topic's znode, and marks the replicas that `brokers` report as slow or offline. Empty if it is malformed.
   std::vector<broker::cluster::PartitionInfo> PartitionsIn(const std::string& topic_znode) const;
 };
@@ -42,6 +45,10 @@ class StoredClusterReader {
   // `root` is "", or a path below the client's chroot. The first leaves out the partitions.
   absl::StatusOr<StoredCluster> ReadBrokers(const std::string& root = "");
   absl::StatusOr<StoredCluster> ReadAll(const std::string& root = "");
+  // Oldest first. An entry that does not parse counts as an unacknowledged loss.
+  absl::StatusOr<std::vector<broker::cluster::Loss>> ReadLosses(const std::string& root = "");
+  // What the running brokers of `cluster` have reported about their logs since they registered, by topic.
+  absl::StatusOr<std::map<std::string, broker::cluster::RecoveryReports>> ReadReports(const StoredCluster& cluster);
   // Those of the first 1,000 top-level znodes that are the chroot of a cluster; none if the root may not be listed.
   absl::StatusOr<std::vector<std::string>> FindRoots();
 

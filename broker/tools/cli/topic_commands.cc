@@ -125,14 +125,13 @@ std::string ReplicaNotesText(const ReplicaNotes& notes, int32_t partition) {
   return text;
 }
 
-std::string DescriptionJson(const std::string& name, const kafka::Topic& topic,
-                            const std::map<TopicPartition, LogRange>& logs, const kafka::Settings& settings,
-                            const ReplicaNotes& notes) {
+std::string DescriptionJson(const std::string& name, const kafka::Topic& topic, const KnownOffsets& logs,
+                            const kafka::Settings& settings, const ReplicaNotes& notes) {
   JsonValue partitions = JsonValue::array();
   for (const auto& [id, p] : topic.partitions) {
     JsonValue json = {{"partition", id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
-    const auto log = logs.find({name, id});
-    if (log != logs.end()) json.update({{"first_offset", log->second.first}, {"end_offset", log->second.end}});
+    if (logs.first.offsets.contains({name, id})) json["first_offset"] = logs.first.offsets.at({name, id});
+    if (logs.end.offsets.contains({name, id})) json["end_offset"] = logs.end.offsets.at({name, id});
     if (notes.contains(id)) json.update(JsonValue(notes.at(id)));
     partitions.push_back(std::move(json));
   }
@@ -148,7 +147,9 @@ int Describe(Environment& env, const TopicOptions& o) {
   if (!topic.ok()) return FailBrokers(env, topic.status(), o.name);
   std::vector<TopicPartition> partitions;
   for (const auto& [id, p] : topic->partitions) partitions.push_back({o.name, id});
-  auto logs = LogsOf(*access.brokers, partitions);
+  if (const absl::Status read = access.brokers->Refresh(std::vector{o.name}); !read.ok())
+    return FailBrokers(env, read, o.name);
+  const auto logs = KnownOffsetsOf(*access.brokers, partitions);
   if (!logs.ok()) return FailBrokers(env, logs.status(), o.name);
   auto settings = SettingsOf(*access.brokers, o.name);
   if (!settings.ok()) return FailBrokers(env, settings.status(), o.name);
@@ -160,12 +161,12 @@ int Describe(Environment& env, const TopicOptions& o) {
   }
   std::vector<std::vector<std::string>> rows = {{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "END"}};
   if (!notes.empty()) rows[0].emplace_back("NOTES");
+  const auto shown = [&o](const kafka::ListedOffsets& listed, int32_t id) {
+    return listed.offsets.contains({o.name, id}) ? absl::StrCat(listed.offsets.at({o.name, id})) : "-";
+  };
   for (const auto& [id, p] : topic->partitions) {
-    const auto log = logs->find({o.name, id});
-    const bool known = log != logs->end();
     rows.push_back({absl::StrCat(id), p.leader < 0 ? "none" : absl::StrCat(p.leader), IdList(p.replicas),
-                    IdList(p.in_sync), known ? absl::StrCat(log->second.first) : "-",
-                    known ? absl::StrCat(log->second.end) : "-"});
+                    IdList(p.in_sync), shown(logs->first, id), shown(logs->end, id)});
     if (!notes.empty()) rows.back().push_back(ReplicaNotesText(notes, id));
   }
   env.io.out << AlignedTable(rows);
@@ -178,6 +179,15 @@ int Describe(Environment& env, const TopicOptions& o) {
   env.io.out << HealthText(CountReplicas({{o.name, *topic}})) << "\n";
   if (rows.size() > 1) env.io.out << "\n" << AlignedTable(rows);
   env.io.out.flush();
+  for (const auto& [id, p] : topic->partitions) {
+    if (p.leader < 0 || logs->end.offsets.contains({o.name, id})) continue;
+    const int16_t error = logs->end.error_code;
+    env.Notice(absl::StrCat(
+        "some end offsets are unknown (",
+        error == 0 ? "a leader does not respond" : std::string(BrokerStatus(error, "a leader answered").message()),
+        "); see `synod health`"));
+    break;
+  }
   return kExitOk;
 }
 

@@ -13,6 +13,7 @@
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/cluster_znodes.h"
 #include "broker/tools/cli/quarantined_topics.h"
 #include "coordinator/base/status_macros.h"
@@ -118,8 +119,11 @@ class Undeletion {
     SYNOD_ASSIGN_OR_RETURN(const auto floor, znodes_.Get(cluster::kEpochFloorPath));
     reported.epoch_floor =
         static_cast<int32_t>(cluster::DecodeNumber(floor ? floor->data.value_or("") : "").value_or(0));
-    for (auto& multi : AdoptionOf(reported, cluster::EncodeConfig(cluster::ToStoredConfig(kept_.config)), resumes))
-      SYNOD_RETURN_IF_ERROR(znodes_.Commit(std::move(multi), "the topic " + kept_.new_name));
+    auto multis = AdoptionOf(reported, cluster::EncodeConfig(cluster::ToStoredConfig(kept_.config)), resumes);
+    if (!lack_.empty())
+      AddAcceptedLoss(LossOfPartialAdoption(reported, "`synod topic undelete --partial` ran although " + lack_),
+                      &multis.back());
+    for (auto& multi : multis) SYNOD_RETURN_IF_ERROR(znodes_.Commit(std::move(multi), "the topic " + kept_.new_name));
     const JsonValue json = {{"topic", kept_.new_name}, {"id", kept_.new_id.ToString()}, {"undeleted", true}};
     const std::string text =
         absl::StrCat("Undeleted ", topic_.topic, kept_.new_name == topic_.topic ? "" : " as " + kept_.new_name);
@@ -196,7 +200,9 @@ class Undeletion {
                                          : absl::StrCat(" (partitions without any: ", topic.MissingPartitions(), ")"));
       if (!partial_)
         return absl::FailedPreconditionError(lack + "; start all brokers, or add --partial, which can lose records");
-      if (id != topic_.id) env_.Notice(lack);
+      if (id == topic_.id) return topic;
+      env_.Notice(lack);
+      lack_ = lack;
       return topic;
     }
   }
@@ -224,6 +230,7 @@ class Undeletion {
   DeletedTopic topic_;
   cluster::KeptTopic& kept_;  // of topic_
   const bool partial_;
+  std::string lack_;  // what --partial has accepted
 };
 
 absl::Status Undelete(Environment& env, ClusterZnodes& znodes, const UndeleteOptions& o) {

@@ -7,7 +7,7 @@ namespace synod::cli {
 void AddBrokerVerbs(CLI::App& app, Environment& env, Run& run) {
   env.monitor_brokers = &MonitorBrokers;
   for (auto add : {&AddTopic, &AddGroup, &AddTransaction, &AddBroker, &AddLink, &AddUser, &AddProduce, &AddConsume,
-                   &AddCluster, &AddHealth})
+                   &AddCluster, &AddHealth, &AddLoss})
     add(app, env, run);
 }
 

@@ -11,8 +11,6 @@
 namespace synod::kafka {
 namespace {
 
-constexpr char kSeeOffline[] = " See docs/troubleshooting.md#partitions-are-offline-or-under-replicated.";
-
 bool ListsBroker(const std::vector<int32_t>& ids, int32_t id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
@@ -23,36 +21,14 @@ std::string PartitionsAre(size_t count) {
 
 std::string BrokersAre(const std::set<int32_t>& ids) { return BrokerNames(ids) + (ids.size() == 1 ? " is" : " are"); }
 
-std::string StartAdvice(const std::set<int32_t>& ids) {
-  return absl::StrCat("Start ", BrokerNames(ids), ", and check the log for the cause.");
-}
-
-std::string DrainAdvice(const std::set<int32_t>& ids) {
-  return absl::StrCat(StartAdvice(ids), " If ", ids.size() == 1 ? "it" : "they",
-                      " will not return, run `synod broker drain ", absl::StrJoin(ids, " "), "`.");
-}
-
-// A drain cannot move a partition that has no leader, so it is not advised here.
-std::string LeaderAdvice(const ClusterHealth& cluster) {
-  if (!cluster.awaited.empty()) return StartAdvice(cluster.awaited) + kSeeOffline;
-  if (!cluster.has_controller) return "No broker is the controller. If this lasts, check the ensemble and the logs.";
-  return absl::StrCat("If this lasts, `synod topic describe ", cluster.stranded_topic,
-                      "` shows the replicas. If the last one in sync has lost its records, see "
-                      "docs/troubleshooting.md#replacing-a-broker; after a restore, run `synod topic recover`.");
-}
-
-void AddRecoveryWaits(const ClusterHealth& cluster, HealthVerdict* verdict) {
-  if (cluster.waits.empty() || cluster.without_leader == 0 || cluster.online.empty()) return;
-  std::set<int32_t> offline = cluster.awaited;
-  for (const auto& [id, wait] : cluster.waits) {
-    absl::StrAppend(&verdict->summary, " ", Printable(wait.partition), " waits for broker ", id, ", which ",
-                    Printable(wait.reason), ".");
-    if (!cluster.online.contains(id)) offline.insert(id);
-  }
-  verdict->advice = absl::StrCat(offline.empty() ? "" : StartAdvice(offline) + " ",
-                                 "`synod topic recover` lists what waits; if a broker's log is gone for good, add "
-                                 "`--without ",
-                                 cluster.waits.begin()->first, "`.", kSeeOffline);
+// A drain needs a running broker for each replica of a partition.
+std::string DownAdvice(const ClusterHealth& cluster, const std::set<int32_t>& ids) {
+  const bool can_drain = std::ranges::all_of(
+      ids, [&](int32_t id) { return cluster.duties.at(id).replication_factor <= cluster.online.size(); });
+  const std::string start =
+      absl::StrCat(StartAdvice(ids), " If ", ids.size() == 1 ? "it" : "they", " will not return, ");
+  if (can_drain) return absl::StrCat(start, "run `synod broker drain ", absl::StrJoin(ids, " "), "`.");
+  return start + "see docs/troubleshooting.md#replacing-a-broker.";
 }
 
 HealthVerdict HealthyVerdict(const ClusterHealth& cluster) {
@@ -96,9 +72,11 @@ void AddLogDirFaults(const ClusterHealth& cluster, HealthVerdict* verdict) {
   // Otherwise the advice is about replicas, which the disk explains.
   const bool brokers_missing =
       !cluster.Down().empty() || !cluster.unreachable.empty() || !cluster.has_controller || !cluster.has_cluster_id;
-  verdict->advice =
-      absl::StrCat(brokers_missing ? verdict->advice + " " : "", "Run `synod broker disks`, and see docs/runbooks.md#",
-                   full ? "full-disk." : "slow-or-offline-log-directory.");
+  const bool waits =
+      std::ranges::any_of(cluster.leaderless, [](const auto& entry) { return !entry.second.waits.empty(); });
+  verdict->advice = absl::StrCat(
+      brokers_missing ? verdict->advice + " " : "", "Run `synod broker disks`, and see docs/runbooks.md#",
+      full ? "full-disk." : "slow-or-offline-log-directory.", waits && !brokers_missing ? " " + verdict->advice : "");
 }
 
 void AddRefusedWrites(const ClusterHealth& cluster, HealthVerdict* verdict) {
@@ -128,6 +106,44 @@ void AddLinkState(const ClusterHealth& cluster, HealthVerdict* verdict) {
                     " s behind.");
   if (!report.faults.empty())
     absl::StrAppend(&verdict->summary, " Link ", name, " has a fault: ", report.faults.front().ToString(), ".");
+}
+
+// B32. Empty if there is nothing to warn about.
+std::string LossSummary(const ClusterHealth& cluster) {
+  constexpr size_t kMaxLossShown = 400;
+  if (!cluster.losses.ok()) {
+    return absl::StrCat(
+        "The list of data losses cannot be read: ", Printable(std::string(cluster.losses.status().message())), ".");
+  }
+  const broker::cluster::Loss* latest = nullptr;
+  size_t count = 0;
+  for (const broker::cluster::Loss& loss : *cluster.losses) {
+    if (loss.acknowledged) continue;
+    latest = &loss;
+    ++count;
+  }
+  if (latest == nullptr) return "";
+  std::string text = latest->kind;
+  if (!latest->ranges.empty()) {
+    const broker::cluster::Loss first{.ranges = {latest->ranges.front()},
+                                      .omitted = latest->omitted + std::ssize(latest->ranges) - 1};
+    absl::StrAppend(&text, " (", broker::cluster::DescribeRanges(first), ")");
+  }
+  return absl::StrCat(
+      count, count == 1 ? " data loss is not acknowledged: " : " data losses are not acknowledged; the latest: ",
+      Printable(text.substr(0, kMaxLossShown)), ".");
+}
+
+void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  const std::string summary = LossSummary(cluster);
+  if (summary.empty()) return;
+  const std::string advice = "Run `synod loss list`, and see docs/runbooks.md#data-loss.";
+  if (verdict->level == "ok") {
+    *verdict = {"warning", summary + " " + verdict->summary, advice};
+  } else {
+    absl::StrAppend(&verdict->summary, " ", summary);
+    absl::StrAppend(&verdict->advice, verdict->advice.empty() ? "" : " ", advice);
+  }
 }
 
 void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
@@ -162,11 +178,24 @@ std::string BrokerNames(const std::set<int32_t>& ids) {
   return absl::StrCat(ids.size() == 1 ? "broker " : "brokers ", absl::StrJoin(ids, ", "));
 }
 
-void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const std::vector<int32_t>& replicas,
-                                 const std::vector<int32_t>& in_sync, const std::vector<int32_t>& adding) {
+std::string StartAdvice(const std::set<int32_t>& ids) {
+  return absl::StrCat("Start ", BrokerNames(ids), ", and check the log for the cause.");
+}
+
+void SortLosses(std::vector<broker::cluster::Loss>* losses) {
+  std::ranges::sort(*losses, {}, [](const broker::cluster::Loss& loss) { return std::tie(loss.time_ms, loss.id); });
+}
+
+void ClusterHealth::AddPartition(const broker::TopicPartition& name, int32_t leader,
+                                 const std::vector<int32_t>& replicas, const std::vector<int32_t>& in_sync,
+                                 const std::vector<int32_t>& adding) {
   ++partitions;
-  if (replicas.size() == 1) unreplicated_topics.insert(topic);
-  for (const int32_t id : replicas) ++duties[id].replicas;
+  if (replicas.size() == 1) unreplicated_topics.insert(name.topic);
+  const size_t factor = replicas.size() - std::min(adding.size(), replicas.size());
+  for (const int32_t id : replicas) {
+    ++duties[id].replicas;
+    duties[id].replication_factor = std::max(duties[id].replication_factor, factor);
+  }
   if (online.contains(leader)) {
     ++duties[leader].leads;
     const auto lags = [&](int32_t id) {
@@ -174,18 +203,19 @@ void ClusterHealth::AddPartition(const std::string& topic, int32_t leader, const
     };
     if (std::none_of(replicas.begin(), replicas.end(), lags)) return;
     ++under_replicated;
-    degraded[leader].push_back({topic, replicas.size() - std::min(adding.size(), replicas.size()), in_sync.size()});
+    degraded[leader].push_back({name.topic, factor, in_sync.size()});
     return;
   }
-  ++without_leader;
-  bool stranded = true;
-  // A partition that never had a leader takes any replica.
-  for (const int32_t id : in_sync.empty() ? replicas : in_sync) {
-    if (online.contains(id)) continue;
-    awaited.insert(id);
-    stranded = false;
+  leaderless[name] = {replicas, in_sync};
+}
+
+void ClusterHealth::AddWaits(const std::string& topic, const broker::cluster::RecoveryStatus& status) {
+  for (const auto& [cause, indexes] : status.waiting) {
+    for (const int32_t index : indexes) {
+      if (const auto partition = leaderless.find({topic, index}); partition != leaderless.end())
+        partition->second.waits[cause.first.value()] = cause.second;
+    }
   }
-  if (stranded && stranded_topic.empty()) stranded_topic = topic;
 }
 
 void ClusterHealth::ApplyMinInsync(int32_t leader, const std::map<std::string, int32_t>& values) {
@@ -216,10 +246,10 @@ std::set<int32_t> ClusterHealth::Stopped() const {
 
 HealthVerdict ClusterHealth::Assess() const {
   HealthVerdict verdict = AssessReplicas();
-  AddRecoveryWaits(*this, &verdict);
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
   AddLinkState(*this, &verdict);
+  AddLossWarning(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   AddUnreplicatedTopics(*this, &verdict);
   return verdict;
@@ -243,10 +273,14 @@ HealthVerdict ClusterHealth::AssessReplicas() const {
   }
   const std::string because = absl::StrCat(down.empty() ? "." : absl::StrCat(", and ", BrokersAre(down), " offline."),
                                            silence.empty() ? "" : " ", silence);
-  if (without_leader > 0)
-    return {"critical", absl::StrCat(PartitionsAre(without_leader), " without a leader", because), LeaderAdvice(*this)};
+  if (!leaderless.empty()) {
+    const LeaderlessExplanation explanation = ExplainLeaderless(*this);
+    return {"critical", absl::StrCat(PartitionsAre(leaderless.size()), " without a leader", because, explanation.waits),
+            explanation.advice};
+  }
   if (under_replicated > 0 && !down.empty())
-    return {"warning", absl::StrCat(PartitionsAre(under_replicated), " under-replicated", because), DrainAdvice(down)};
+    return {"warning", absl::StrCat(PartitionsAre(under_replicated), " under-replicated", because),
+            DownAdvice(*this, down)};
   if (!down.empty()) return {"warning", "All partitions have a leader" + because, StartAdvice(down)};
   if (!silent.empty())
     return {"warning", silence, "Check the process, and that its advertised address can be reached from here."};

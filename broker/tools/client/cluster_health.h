@@ -9,7 +9,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "broker/cluster/link_report.h"
+#include "broker/cluster/losses.h"
+#include "broker/cluster/recovery_records.h"
+#include "broker/model/ids.h"
+#include "broker/tools/client/leaderless.h"
 
 namespace synod::kafka {
 
@@ -29,6 +34,7 @@ using BrokerConditions = std::map<int32_t, BrokerCondition>;
 struct ClusterHealth {
   struct Duties {
     size_t leads = 0, replicas = 0;
+    size_t replication_factor = 0;  // the highest of its partitions
   };
 
   // A partition that has a leader, and is under-replicated.
@@ -39,8 +45,10 @@ struct ClusterHealth {
 
   // Call it after `online` is complete: a leader or an in-sync replica that is not online does not count. `leader` is
   // negative if there is none. `adding` replicas are being copied by a reassignment, and need not be in sync.
-  void AddPartition(const std::string& topic, int32_t leader, const std::vector<int32_t>& replicas,
+  void AddPartition(const broker::TopicPartition& name, int32_t leader, const std::vector<int32_t>& replicas,
                     const std::vector<int32_t>& in_sync, const std::vector<int32_t>& adding = {});
+  // Call it after AddPartition, with the content of /synod/recovery/TOPIC.
+  void AddWaits(const std::string& topic, const broker::cluster::RecoveryStatus& status);
   // Counts the degraded partitions of `leader` that refuse acks=all. `values`: its min.insync.replicas, by topic, where
   // that is set.
   void ApplyMinInsync(int32_t leader, const std::map<std::string, int32_t>& values);
@@ -48,7 +56,7 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem, then a faulty log directory, the links, the brokers in maintenance, and the
+  // Names the worst problem, then a faulty log directory, the links, the losses, the brokers in maintenance, and the
   // topics with one replica, which are no fault.
   HealthVerdict Assess() const;
 
@@ -59,22 +67,16 @@ struct ClusterHealth {
   bool has_cluster_id = true;
   BrokerConditions conditions;
   broker::cluster::LinkReports links;
-  // A partition without a leader whose recovery, or comparison of logs, waits for a broker.
-  struct Wait {
-    std::string partition;
-    std::string reason;  // completes "broker N, which ..."
-  };
-  std::map<int32_t, Wait> waits;  // by broker, its first
+  bool knows_waits = false;  // AddWaits was called for all topics that have any
+  absl::StatusOr<std::vector<broker::cluster::Loss>> losses = std::vector<broker::cluster::Loss>();  // oldest first
 
   // Counted by AddPartition.
   std::map<int32_t, Duties> duties;
   std::map<int32_t, std::vector<Degraded>> degraded;  // by leader
   size_t partitions = 0;
-  size_t without_leader = 0;
+  LeaderlessPartitions leaderless;
   size_t under_replicated = 0;                // as in Kafka's metrics, not those without a leader
-  std::set<int32_t> awaited;                  // offline brokers that can lead a partition which has no leader
   std::set<std::string> unreplicated_topics;  // some partition has one replica
-  std::string stranded_topic;                 // the first with a partition that has no leader, and no such broker
 
   size_t below_min_insync = 0;  // counted by ApplyMinInsync
 
@@ -84,5 +86,9 @@ struct ClusterHealth {
 
 // "broker 1", "brokers 1, 2".
 std::string BrokerNames(const std::set<int32_t>& ids);
+// "Start broker 1, and check the log for the cause."
+std::string StartAdvice(const std::set<int32_t>& ids);
+// Oldest first.
+void SortLosses(std::vector<broker::cluster::Loss>* losses);
 
 }  // namespace synod::kafka

@@ -59,6 +59,7 @@ class Cluster {
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
                           Isolation isolation = Isolation::kReadUncommitted);
 
+  const Registry& registry() const { return registry_; }
   BrokerConnections& connections() { return connections_; }
   // Fetches and changes have their own connections, so that they do not delay the other requests.
   BrokerConnections& fetch_connections() { return fetch_connections_; }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/client/registration.h"
@@ -114,6 +115,32 @@ broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions
   if (!brokers.empty() && ForEachChild(broker::cluster::kLinksPath, add_link).ok())
     ForEachChild(broker::cluster::kLinkReportsPath, add_report).IgnoreError();
   return links;
+}
+
+absl::StatusOr<std::vector<broker::cluster::Loss>> Registry::Losses() const {
+  std::vector<broker::cluster::Loss> losses;
+  if (service_ == nullptr) return losses;
+  const absl::Status status = ForEachChild(broker::cluster::kLossesPath, [&](const service::ListEntry& entry) {
+    losses.push_back(broker::cluster::DecodeLossOrUnreadable(entry.name, entry.data.value_or(""), /*version=*/-1));
+  });
+  if (absl::IsFailedPrecondition(status)) return absl::PermissionDeniedError("an ACL hides it from the console");
+  if (!status.ok() && !absl::IsNotFound(status)) return status;
+  if (!status.ok() && absl::IsNotFound(ForEachChild(broker::cluster::kBrokerIdsPath, [](const auto&) {}))) {
+    return absl::NotFoundError(absl::StrCat("no broker has registered under ", chroot_.empty() ? "/" : chroot_,
+                                            "; set admin.console.kafkaChroot"));
+  }
+  kafka::SortLosses(&losses);
+  return losses;
+}
+
+void Registry::AddWaits(kafka::ClusterHealth* health) const {
+  if (service_ == nullptr || health->leaderless.empty()) return;
+  const absl::Status status =
+      ForEachChild(broker::cluster::kRecoveryStatusesPath, [&](const service::ListEntry& entry) {
+        if (const auto waits = broker::cluster::DecodeRecoveryStatus(entry.data.value_or("")); waits.ok())
+          health->AddWaits(entry.name, *waits);
+      });
+  health->knows_waits = status.ok() || absl::IsNotFound(status);
 }
 
 absl::StatusOr<Metadata> Registry::Assignments() const {

@@ -31,6 +31,10 @@ class Registry {
   kafka::BrokerConditions Conditions(const Metadata& metadata) const;
   // What those brokers report about the links to other clusters.
   broker::cluster::LinkReports LinkReports(const kafka::BrokerConditions& brokers) const;
+  // Oldest first. NotFound: no broker has ever registered under this chroot, so the list may be elsewhere.
+  absl::StatusOr<std::vector<broker::cluster::Loss>> Losses() const;
+  // Tells `health` what the controller waits for.
+  void AddWaits(kafka::ClusterHealth* health) const;
 
  private:
   absl::Status ForEachChild(std::string_view path, const std::function<void(const service::ListEntry&)>& visit) const;

@@ -82,14 +82,31 @@ Json LogDirsJson(const Sizes& sizes, const kafka::BrokerConditions& conditions, 
   return list;
 }
 
-Json BrokersJson(Json health, Json brokers, const Metadata& metadata, const PartitionCounts& counts) {
+// Newest first.
+Json LossesJson(const absl::StatusOr<std::vector<broker::cluster::Loss>>& losses) {
+  if (!losses.ok()) return {};
+  Json list = Json::array();
+  for (auto loss = losses->rbegin(); loss != losses->rend(); ++loss) {
+    list.push_back({{"id", loss->id},
+                    {"kind", loss->kind},
+                    {"acknowledged", loss->acknowledged},
+                    {"time_ms", loss->time_ms > 0 ? Json(loss->time_ms) : Json()},
+                    {"broker_id", NullIfNegative(loss->broker.value())},
+                    {"partitions", broker::cluster::DescribeRanges(*loss)},
+                    {"reason", loss->reason}});
+  }
+  return list;
+}
+
+Json BrokersJson(Json health, Json brokers, const Metadata& metadata, const PartitionCounts& counts, Json losses) {
   return {{"health", std::move(health)},
           {"brokers", std::move(brokers)},
           {"controller_id", NullIfNegative(metadata.controller)},
           {"partitions", counts.all},
           {"under_replicated", counts.under_replicated},
           {"offline", counts.offline},
-          {"unhealthy_partitions", UnhealthyPartitionsJson(metadata)}};
+          {"unhealthy_partitions", UnhealthyPartitionsJson(metadata)},
+          {"losses", std::move(losses)}};
 }
 
 std::pair<int, const char*> HttpErrorOf(const absl::Status& status) {
@@ -109,7 +126,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
     const Json health =
         HealthJson({"critical", absl::StrCat("The state of the brokers is unknown: ", loaded.status().message(), "."),
                     "Check that the brokers are running, and that this server can reach their addresses."});
-    return BrokersJson(health, Json::array(), {}, {});
+    return BrokersJson(health, Json::array(), {}, {}, LossesJson(cluster.registry().Losses()));
   }
   if (!loaded.ok()) return loaded.status();
   const Metadata& metadata = **loaded;
@@ -125,9 +142,13 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   for (const auto& [name, topic] : metadata.topics) {
     for (const auto& [id, partition] : topic.partitions) {
       counts.Add(partition);
-      health.AddPartition(name, partition.leader, partition.replicas, partition.in_sync);
+      health.AddPartition({name, id}, partition.leader, partition.replicas, partition.in_sync);
     }
   }
+  cluster.registry().AddWaits(&health);
+  health.losses = cluster.registry().Losses();
+  if (!metadata.has_brokers && absl::IsNotFound(health.losses.status()))
+    health.losses = std::vector<broker::cluster::Loss>();
   const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(metadata);
   for (const int32_t id : sizes->unreachable) health.unreachable[id] = "";
   Json brokers = Json::array();
@@ -150,12 +171,12 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   }
   kafka::HealthVerdict verdict = health.Assess();
   if (!metadata.has_brokers) {
-    verdict = {"ok", "No broker has registered with this ensemble.", ""};
+    if (verdict.level == "ok") verdict.summary = "No broker has registered with this ensemble.";
   } else if (health.duties.empty()) {
     // Their ids are not known here.
     verdict = {"critical", "No broker is online.", "Start the brokers that `synod broker list` shows."};
   }
-  return BrokersJson(HealthJson(verdict), std::move(brokers), metadata, counts);
+  return BrokersJson(HealthJson(verdict), std::move(brokers), metadata, counts, LossesJson(health.losses));
 }
 
 absl::StatusOr<Json> TopicsView(Cluster& cluster) {

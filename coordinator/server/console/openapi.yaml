@@ -809,7 +809,7 @@ components:
 
     Brokers:
       type: object
-      required: [health, brokers, controller_id, partitions, under_replicated, offline, unhealthy_partitions]
+      required: [health, brokers, controller_id, partitions, under_replicated, offline, unhealthy_partitions, losses]
       properties:
         health: {$ref: "#/components/schemas/Health"}
         brokers: {type: array, items: {$ref: "#/components/schemas/Broker"}}
@@ -818,6 +818,18 @@ components:
         under_replicated: {type: integer}
         offline: {type: integer}
         unhealthy_partitions: {type: array, items: {$ref: "#/components/schemas/TopicPartition"}, description: "The first 100: offline, then under-replicated"}
+        losses: {type: [array, "null"], items: {$ref: "#/components/schemas/Loss"}, description: "Newest first; null if the list cannot be read"}
+    Loss:
+      type: object
+      required: [id, kind, acknowledged, time_ms, broker_id, partitions, reason]
+      properties:
+        id: {type: string, description: For synod loss acknowledge}
+        kind: {type: string}
+        acknowledged: {type: boolean}
+        time_ms: {type: [integer, "null"]}
+        broker_id: {type: [integer, "null"]}
+        partitions: {type: string, description: "The partitions and offsets, as text; empty if it is about none"}
+        reason: {type: string}
     Broker:
       type: object
       required: [id, online, address, rack, leads, replicas, size_bytes, log_dirs]

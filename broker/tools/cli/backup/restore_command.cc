@@ -10,6 +10,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/backup/restore_target.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
@@ -87,6 +88,8 @@ class TopicRestore {
       promotions.push_back(client::Operation::Delete(broker::cluster::LinkedTopicPath(IdOfTopic(filled))));
     }
     if (o_.groups) SYNOD_RETURN_IF_ERROR(CommitGroups());
+    if (broker::cluster::Loss loss = LossOfRestore(); !loss.ranges.empty())
+      AddAcceptedLoss(std::move(loss), &promotions);
     while (!promotions.empty()) {
       const auto first =
           promotions.end() - std::min<ptrdiff_t>(std::ssize(promotions), broker::cluster::Store::kMaxWrites);
@@ -103,6 +106,22 @@ class TopicRestore {
     }
     Say(env_, "done", "Restored " + SomeNames(names) + ". Restart the producers before they write.");
     return absl::OkStatus();
+  }
+
+  // A complete copy under another name replaces nothing, so it is left out.
+  broker::cluster::Loss LossOfRestore() const {
+    broker::cluster::Loss loss{.kind = broker::cluster::kRestoreLoss};
+    int64_t point_ms = INT64_MAX, missed = 0;
+    for (const RestoredTopic& topic : plan_.topics) {
+      if (topic.name != topic.source && topic.copy.missed == 0) continue;
+      point_ms = std::min(point_ms, topic.copy.sampled_ms);
+      missed += topic.copy.missed;
+      for (int32_t i = 0; i < std::ssize(topic.copy.partitions); ++i)
+        loss.Add({{topic.name, i}, topic.copy.partitions[i].end});
+    }
+    loss.reason = absl::StrCat("`synod topic restore` did not restore what was written after ", WallTime(point_ms));
+    if (missed > 0) absl::StrAppend(&loss.reason, ", nor ", missed, " earlier offsets that the backup had missed");
+    return loss;
   }
 
   absl::Status Fill(const RestoredTopic& topic) {

@@ -7,6 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/topic_settings.h"
+#include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/kafka_acls.h"
 #include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
@@ -53,8 +54,10 @@ void WarnOfCopiedFences(LinkCommand& command, const std::vector<std::string>& to
                              "; remove it with `synod acl`, and also at the source while a link copies its ACLs");
 }
 
-absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends) {
+absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends,
+                          const std::optional<cluster::Loss>& loss = std::nullopt) {
   const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
+    if (loss.has_value() && topic->name == topics.front()) AddAcceptedLoss(*loss, more);
     topic->promoted = true;
     topic->partitions.clear();
     for (auto end = ends.lower_bound({topic->name, 0}); end != ends.end() && end->first.topic == topic->name; ++end)
@@ -390,7 +393,13 @@ absl::Status FailOverLink(LinkCommand& command) {
   Offsets ends;
   for (const auto& [leader, led] : command.local->ByLeader(partitions))
     ends.merge(OffsetsFromLeaders(*command.local, led, kafka::kLatest).value_or(kafka::ListedOffsets()).offsets);
-  return MakeWritable(command, topics, ends);
+  cluster::Loss loss{.kind = cluster::kFailoverLoss,
+                     .reason = absl::StrCat("`synod link failover` gave up the records that link ", link.name,
+                                            " had not copied; at its last report it was ", link.report.lag.records,
+                                            " records behind")};
+  for (const TopicPartition& partition : partitions)
+    loss.Add({partition, ends.contains(partition) ? ends.at(partition) : -1});
+  return MakeWritable(command, topics, ends, loss);
 }
 
 }  // namespace synod::cli

@@ -3,9 +3,11 @@
 #include <gtest/gtest.h>
 
 #include <limits>
+#include <tuple>
 
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
+#include "broker/tools/cli/election_preview.h"
 #include "broker/tools/cli/log_position.h"
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/cli/setting_text.h"
@@ -117,6 +119,31 @@ TEST(ClusterText, AChangeKeepsTheTopicsOtherSettingsAndNoOnesElse) {
   EXPECT_THAT(*ParseSettings({"a=b=c", "d="}), ElementsAre(Pair("a", "b=c"), Pair("d", "")));
   EXPECT_FALSE(ParseSettings({"a"}).ok());
   EXPECT_FALSE(ParseSettings({"=a"}).ok());
+}
+
+TEST(ElectionPreview, NamesTheMostRecentLogAndWhatOnlyTheAbsentBrokerMayHave) {
+  const broker::BrokerId one(1), two(2), three(3);
+  StoredCluster cluster;
+  cluster.health.leaderless[{"t", 0}].waits = {{3, "is offline"}};
+  cluster.brokers[one].registration = cluster.brokers[two].registration = {7, "disk"};
+  broker::cluster::PartitionState& state = cluster.partitions[{"t", 0}].state.emplace();
+  state.isr = {three};
+  broker::cluster::RecoveryReports reports;
+  const auto preview = [&] { return PreviewElection(cluster, {"t", 0}, reports); };
+  EXPECT_THAT(preview().LossText(), HasSubstr("unknown"));
+
+  for (const auto& [id, epoch, end] : {std::tuple(one, 1, 90), std::tuple(two, 2, 20)}) {
+    reports[id].partitions[0].last_epoch = broker::LeaderEpoch(epoch);
+    reports[id].partitions[0].end_offset = end;
+  }
+  EXPECT_THAT(preview().most_recent, ElementsAre(2)) << "the epoch counts before the length";
+  EXPECT_EQ(preview().LossText(), "offsets from 20, as written to broker 3");
+  state.alone_at = {broker::LeaderEpoch(2), 30};
+  EXPECT_EQ(preview().LossText(), "offsets 20 to 29 and any later ones, as written to broker 3");
+  state.eligible = {{two, "another disk"}};
+  EXPECT_EQ(preview().LossText(), "offsets 20 to 29, as written to brokers 2, 3");
+  state.eligible = {{two, "disk"}};
+  EXPECT_EQ(preview().LossText(), "offsets 20 to 29, but only if the disk of broker 2 is outdated");
 }
 
 TEST(RecordText, IsTheValueAndOnDemandTheKey) {

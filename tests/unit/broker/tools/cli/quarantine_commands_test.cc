@@ -64,6 +64,8 @@ TEST_F(QuarantineCommandsTest, B9AdoptStartsUnreportedPartitionsEmptyOnlyIfAsked
   EXPECT_THAT(err_, HasSubstr("--partial"));
   ASSERT_EQ(Synod({"topic", "adopt", "t", "--partial"}), 0) << err_;
   EXPECT_THAT(Content("/brokers/topics/t"), HasSubstr(R"({"0":[1],"1":[1]})"));
+  ASSERT_EQ(Synod({"loss", "list"}), 0) << err_;
+  EXPECT_THAT(out_, AllOf(HasSubstr("left-out, acknowledged"), HasSubstr("t-0 from offset 0, t-1 from offset 5")));
 }
 
 TEST_F(QuarantineCommandsTest, B9AdoptWaitsForUnreadableReplicasAndStoppedBrokers) {

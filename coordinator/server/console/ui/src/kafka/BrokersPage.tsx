@@ -13,6 +13,7 @@ import { href, useRoute } from "../lib/router";
 import { BrokerSettings } from "./BrokerSettings";
 import { AbortTransaction } from "./Deletions";
 import { BrokerLink, TopicList } from "./links";
+import { LossesCard } from "./Losses";
 import { Traffic } from "./Traffic";
 
 export function BrokerTable({ brokers, controller_id }: Schemas["Brokers"]): JSX.Element {
@@ -85,6 +86,7 @@ export function BrokersPage(): JSX.Element {
           return (
             <>
               <Health health={data.health} brokers={data} />
+              <LossesCard losses={data.losses ?? []} />
               {id === undefined && brokers.length > 0 && <Traffic />}
               <Card title="Brokers"><BrokerTable {...data} brokers={brokers} /></Card>
               <Card title="Disks">

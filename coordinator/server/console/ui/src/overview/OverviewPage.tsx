@@ -7,6 +7,7 @@ import { Loaded } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
 import { BrokerTable } from "../kafka/BrokersPage";
+import { LossesCard } from "../kafka/Losses";
 import type { Schemas } from "../lib/api";
 import { useCluster } from "../lib/cluster";
 import * as format from "../lib/format";
@@ -61,6 +62,7 @@ export function OverviewPage(): JSX.Element {
           </>
         )}
       </Loaded>
+      <LossesCard losses={brokers.data?.losses?.filter(({ acknowledged }) => !acknowledged) ?? []} />
       <HistoryCharts />
       <Card title="Servers">
         <Loaded of={overview}>

@@ -99,7 +99,7 @@ TEST(BrokerConditions, AFaultyDirectoryIsAWarningAndMaintenanceIsNot) {
   EXPECT_THAT(health.Assess().advice, ::testing::HasSubstr("maintenance 1 --end"));
   health.conditions[2].directories = {{"/a", "slow"}, {"/b", "offline"}};
   EXPECT_EQ(health.Assess().level, "warning");
-  health.AddPartition("t", -1, {2}, {2});
+  health.AddPartition({"t", 0}, -1, {2}, {2});
   EXPECT_EQ(health.Assess().level, "critical");
   EXPECT_THAT(health.Assess().summary, ::testing::HasSubstr("/b of broker 2 is offline; in all, 2"));
   EXPECT_THAT(health.Assess().advice, ::testing::StartsWith("Run `synod broker disks`"));
@@ -108,7 +108,7 @@ TEST(BrokerConditions, AFaultyDirectoryIsAWarningAndMaintenanceIsNot) {
 TEST(BrokerConditions, AFullDirectoryIsCriticalIfItsBrokerLeads) {
   kafka::ClusterHealth health;
   health.online = {1, 2};
-  health.AddPartition("t", 1, {1, 2}, {1, 2});
+  health.AddPartition({"t", 0}, 1, {1, 2}, {1, 2});
   health.conditions[2].directories = {{"/a", "offline"}, {"/b", "full"}};
   EXPECT_EQ(health.Assess().level, "warning");
   EXPECT_THAT(health.Assess().summary, ::testing::HasSubstr("/b of broker 2 is full and refuses records"));
@@ -121,7 +121,7 @@ TEST(BrokerConditions, TooFewReplicasInSyncAreCritical) {
   const auto level = [](const std::vector<int32_t>& adding, const std::map<std::string, int32_t>& min_insync) {
     kafka::ClusterHealth health;
     health.online = {1, 2, 3};
-    health.AddPartition("t", 1, {1, 2, 3}, {1}, adding);
+    health.AddPartition({"t", 0}, 1, {1, 2, 3}, {1}, adding);
     health.ApplyMinInsync(1, min_insync);
     return health.Assess().level;
   };
