@@ -147,6 +147,20 @@ def hunt_cores(builder, objects, seeds):
     return (int(found.group(1)), "among consensus cores alone") if found else (None, "")
 
 
+def hunt_outages(builder, objects):
+    """The same by a sample of the search in tests/exhaustive/outages, whose seed is the number of an outage."""
+    def failures(program, **environment):
+        said = subprocess.run([program], capture_output=True, text=True, errors="replace", check=False, env={**os.environ, **environment})
+        return re.findall(r"^SYNOD_OUTAGE=(\d+): (.*)", said.stdout, re.M)
+    found = failures(builder.link(objects, "outage_test"), SYNOD_SEARCH_PERCENT="2")
+    if not found:
+        return None, "the sample of outages passes"
+    number, why = found[0]
+    if failures(os.path.join(builder.build, "bin", "outage_test"), SYNOD_OUTAGE=number):
+        raise ValueError(f"outage {number} fails without the mutant too")
+    return int(number), why
+
+
 def ask_test(builder, objects, mutant):
     """The first test of the mutant's own folder that fails, or None."""
     name = builder.test_of(mutant.file)
@@ -174,7 +188,9 @@ def judge(builder, mutant, seeds):
             # The cheapest search first.
             if of_cores:
                 seed, why = hunt_cores(builder, objects, 5 * len(seeds))
-            if seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
+            if mutant.name.startswith("outages:"):
+                seed, why = hunt_outages(builder, objects)
+            elif seed is None and not mutant.alone and builder.has("synod-sim", mutant.file):
                 seed, why = hunt(builder, objects, mutant, seeds)
             if seed is None and of_cores:
                 seed, why = hunt_cores(builder, objects, 20 * len(seeds))
