@@ -154,7 +154,7 @@ class ComparisonRule {
   // The sound logs that have all that the sole member committed before it was left alone. That is enough if it has
   // committed nothing since, or if its own log is known to lack those records.
   ReportedLogs LogsAtThePosition(const ReportedLogs& sound_holders, bool member_reported) const {
-    if (!HasSoleMember() || (state_.eligible.empty() && !member_reported)) return {};
+    if (!HasSoleMember() || state_.alone_at.offset == 0 || (state_.eligible.empty() && !member_reported)) return {};
     ReportedLogs found =
         LogsWhere(sound_holders, [this](BrokerId, const ReplicaReport& log) { return Reaches(log, state_.alone_at); });
     if (!found.empty()) return found;

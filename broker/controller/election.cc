@@ -70,12 +70,12 @@ class Candidates {
     const auto then = state_.registrations.find(id);
     return broker != nullptr && then != state_.registrations.end() && then->second == broker->registration;
   }
-
- private:
   bool SameDisk(BrokerId id) const {
     const BrokerInfo* broker = Registered(id);
     return broker != nullptr && HasSameDisk(state_, *broker);
   }
+
+ private:
   bool MayLeadAfterRestart(BrokerId id) const {
     if (!rules_.current.empty()) return Contains(rules_.current, id);
     return (!rules_.compare_logs || !cluster::HasLogsToCompare(partition_)) && InSync(id) && SameDisk(id);
@@ -178,6 +178,13 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
       SameMembers(next.isr, now.isr)) {
     return std::nullopt;
   }
+  // The members that stay may be dead, with sessions that have yet to expire. A leader that lives removes the entry.
+  for (const BrokerId id : now.isr) {
+    if (rules.compare_logs && !Contains(next.isr, id) && Contains(partition.replicas, id) && candidates.SameDisk(id) &&
+        !candidates.Unchanged(id))
+      next.eligible[id] = now.registrations.at(id).log_dir_id;
+  }
+  next.eligible.erase(next.leader);
   // A leader of release 0.4 would commit without them.
   if (!candidates.Registered(next.leader)->features.contains(cluster::kEligibleReplicasFeature)) next.eligible.clear();
   if (next.eligible.empty()) next.eligible_offset = 0;

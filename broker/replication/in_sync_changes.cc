@@ -21,8 +21,10 @@ InSyncChanges::InSyncChanges(cluster::Store* store, const cluster::ClusterImage*
 void InSyncChanges::Add(const TopicPartition& partition) {
   wanted_.insert(partition);
   const Partition* const replica = find_(partition);
-  const bool unused = replica != nullptr && replica->leadership() != nullptr && replica->leadership()->state().unused;
-  const bool sooner = unused && !std::exchange(urgent_, true) && !failing_;
+  const Leadership* const leadership = replica == nullptr ? nullptr : replica->leadership();
+  const bool blocks_commits =
+      leadership != nullptr && (leadership->state().unused || !leadership->state().eligible.empty());
+  const bool sooner = blocks_commits && !std::exchange(urgent_, true) && !failing_;
   if (!writing_ && (!scheduled_ || sooner)) ScheduleNext();
 }
 

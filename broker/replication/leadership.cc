@@ -271,6 +271,8 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
   without.leader = kNoBroker;
   std::erase(without.isr, self_);
   without.registrations.erase(self_);
+  without.eligible.clear();
+  without.eligible_offset = 0;
   // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
   if (without.isr.size() == 1 && assignment_.compares_logs && high_watermark_ > 0)
     without.alone_at = PositionAt(high_watermark_, kNoEpoch);

@@ -242,6 +242,28 @@ TEST_F(ComparisonRuleTest, B31WithoutAnEligibleReplicaAnUncleanElectionTakesTheM
   EXPECT_EQ(Elected(/*unclean=*/true).leader, BrokerId(2));
 }
 
+TEST_F(ComparisonRuleTest, B31ARestartedMemberStaysEligibleBesideMembersThatMayBeDead) {
+  for (const int32_t id : {1, 2, 3}) Register(id);
+  for (const int32_t id : {1, 2}) brokers_[BrokerId(id)].registration = state().registrations[BrokerId(id)];
+  state().leader = BrokerId(1);
+  state() = *Elect();
+  EXPECT_THAT(state().eligible, ::testing::ElementsAre(::testing::Key(BrokerId(3))));
+  brokers_.erase(BrokerId(1));
+  Return(2, 5, 40);
+  Return(3, 5, 60);
+  EXPECT_EQ(Outcome(), "[3]");
+}
+
+TEST_F(ComparisonRuleTest, B31AnUnknownPositionProvesNothing) {
+  absence_ = Absence::kWaitIsOver;
+  LeaveAlone(1, -1, 0);
+  MakeEligible(3, 0);
+  Return(2, -1, 0);
+  partition_.replicas = {BrokerId(1), BrokerId(2), BrokerId(3), BrokerId(4)};
+  Return(4, -1, 0);
+  EXPECT_EQ(Outcome(), "1 is offline;3 is offline;");
+}
+
 TEST_F(ComparisonRuleTest, B31ALeaderOfAnOlderReleaseEndsTheEligibility) {
   LeaveAlone(1, 5, 60);
   MakeEligible(2, 50);
