@@ -10,7 +10,9 @@
 #include "absl/strings/str_join.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_regions.h"
+#include "coordinator/raft/node/formation.h"
 #include "coordinator/raft/storage/checked_read.h"
 #include "coordinator/raft/storage/side_file.h"
 #include "coordinator/server/startup_members.h"
@@ -221,6 +223,19 @@ class Opener {
 
 absl::StatusOr<Disk> OpenDisk(const ServerConfig& config, const DiskDependencies& dependencies) {
   return Opener(config, dependencies).Open();
+}
+
+absl::Status SaveFounding(const ServerConfig& config, storage::FileSystem* fs, EnsembleId ensemble,
+                          const consensus::Configuration& configuration, Disk* disk) {
+  const consensus::Identity self = disk->directory->identity();
+  if (disk->directory->was_wiped() && configuration.IsVoter(self) && ensemble == node::FoundingId(configuration)) {
+    disk->accepted_losses = storage::WithLoss(
+        disk->accepted_losses, SystemClock().WallMillis(),
+        "formWithoutPeers an empty ensemble was formed after this server's data was lost or set aside");
+    SYNOD_RETURN_IF_ERROR(storage::SideFile::Losses(fs, config.data_dir, self.storage).Write(disk->accepted_losses));
+  }
+  SYNOD_RETURN_IF_ERROR(disk->directory->SaveFounding(ensemble, configuration));
+  return disk->snapshots->SetEnsemble(ensemble);
 }
 
 uint64_t EstimateSnapshotBytes(const statemachine::StateMachine& machine) {

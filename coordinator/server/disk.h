@@ -57,6 +57,11 @@ struct DiskDependencies {
 // Unimplemented: written by a newer version.
 absl::StatusOr<Disk> OpenDisk(const ServerConfig& config, const DiskDependencies& dependencies);
 
+// The server forms or joins an ensemble. If it forms one after it lost its data, which only formWithoutPeers permits,
+// that is recorded as a loss first (D16).
+absl::Status SaveFounding(const ServerConfig& config, storage::FileSystem* fs, EnsembleId ensemble,
+                          const consensus::Configuration& configuration, Disk* disk);
+
 // About how many bytes the records of this state take in the snapshot database.
 uint64_t EstimateSnapshotBytes(const statemachine::StateMachine& machine);
 

@@ -256,8 +256,7 @@ void Server::Impl::BuildNode() {
   deps.state_machine = disk.state_machine.get();
   deps.observer = service.get();
   deps.save_founding = [this](EnsembleId ensemble, const consensus::Configuration& configuration) {
-    SYNOD_RETURN_IF_ERROR(disk.directory->SaveFounding(ensemble, configuration));
-    return disk.snapshots->SetEnsemble(ensemble);
+    return SaveFounding(config, &fs, ensemble, configuration, &disk);
   };
   deps.save_lineage = [this](const interfaces::Lineage& lineage) { return disk.directory->SaveLineage(lineage); };
   deps.mark_stale_copy = [this] { return disk.directory->MarkStaleCopy(); };
@@ -291,7 +290,8 @@ void Server::Impl::BuildInspector() {
   deps.service = service.get();
   deps.version = process::kVersion;
   deps.console_url = ConsoleUrlOf(config);
-  deps.accepted_losses = disk.accepted_losses;
+  deps.losses = &disk.accepted_losses;
+  deps.form_without_peers = config.form_without_peers;
   deps.process = [this] {
     return inspect::ProcessFacts{UptimeMs(), process::ReadProcessTimes().resident_bytes,
                                  disk_use.data_dir_bytes + disk_use.data_log_dir_bytes, disk_free_bytes, disk_low};

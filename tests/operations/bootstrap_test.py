@@ -139,6 +139,20 @@ def voter_on_an_old_copy_of_its_directory_starts_over(site):  # K8
     check(os.path.isdir(home + ".wiped-1"), "the copy was not kept")
 
 
+def empty_ensemble_after_a_loss_is_not_healthy(site):  # D16
+    one, = site.start_ensemble(1)
+    one.stop()
+    for copy in "ab":
+        os.remove(os.path.join(one.data, "synod", f"hard_state.{copy}"))
+    for _ in ("it forms", "it remembers"):
+        one.configure([one], {"formWithoutPeers": "true"}).start().wait_ready()
+        check("formed an empty ensemble" in site.synod("health", code=1).stdout, "health does not name the loss")
+        one.stop()
+    one.configure([one]).start().wait_ready()
+    site.synod("health")
+    check("formWithoutPeers" in site.synod("loss", "list").stdout, "the loss is not listed")
+
+
 def observer_that_reaches_only_the_leader_joins(site):  # D10
     *servers, observer = (site.coordinator(number) for number in (1, 2, 3, 4))
 
@@ -156,4 +170,4 @@ def observer_that_reaches_only_the_leader_joins(site):  # D10
 if __name__ == "__main__":
     sys.exit(main("bootstrap", [bootstrapped_ensemble_serves_once_a_majority_has_joined, bootstrap_on_every_host_gives_no_serving_leader,
                                 first_server_of_a_grown_ensemble_loses_its_disk, voter_on_an_old_copy_of_its_directory_starts_over,
-                                observer_that_reaches_only_the_leader_joins]))
+                                empty_ensemble_after_a_loss_is_not_healthy, observer_that_reaches_only_the_leader_joins]))

@@ -2,10 +2,15 @@
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/log.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/raft/storage/checked_read.h"
 
@@ -13,6 +18,7 @@ namespace synod::storage {
 namespace {
 
 constexpr uint8_t kSideFileVersion = 1;
+constexpr size_t kListedLossesMax = 20;
 
 }  // namespace
 
@@ -43,6 +49,13 @@ absl::Status SideFile::Write(std::string_view contents) const {
   SYNOD_RETURN_IF_ERROR(file->Sync());
   SYNOD_RETURN_IF_ERROR(fs_->Rename(staged, path_));
   return fs_->SyncDirectory(directory_);
+}
+
+std::string WithLoss(const std::string& losses, int64_t time_ms, std::string_view loss) {
+  std::vector<std::string> lines = absl::StrSplit(losses, '\n', absl::SkipEmpty());
+  lines.push_back(absl::StrCat(time_ms, " ", Printable(loss)));
+  if (lines.size() > kListedLossesMax) lines.erase(lines.begin());
+  return absl::StrJoin(lines, "\n");
 }
 
 }  // namespace synod::storage

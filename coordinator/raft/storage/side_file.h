@@ -2,6 +2,7 @@
 // whole. Format: docs/internals/formats/history.md.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -37,5 +38,9 @@ class SideFile {
   std::string path_;
   StorageId storage_;
 };
+
+// The contents of SideFile::Losses with one more line, and without the oldest if there are too many. `loss` is a kind,
+// a space and a description.
+std::string WithLoss(const std::string& losses, int64_t time_ms, std::string_view loss);
 
 }  // namespace synod::storage

@@ -160,6 +160,18 @@ Finding CheckWrites(const EnsembleView& view) {
                   "docs/troubleshooting.md#the-memory-limit-is-near.");
 }
 
+// D16
+Finding CheckLosses(const EnsembleView& view) {
+  const Ids ids = ServersWhere(
+      view, [](const ServerView& s) { return s.state != nullptr && !s.state->report().problem().empty(); });
+  if (ids.empty()) return std::nullopt;
+  return HealthOf("warning",
+                  absl::StrCat(Subject(ids, "has", "have"),
+                               " formed an empty ensemble after losing data, because formWithoutPeers is set."),
+                  absl::StrCat("Restore a backup, or accept the loss: remove formWithoutPeers, and restart ",
+                               Named(ids), ". See docs/runbooks.md#restore."));
+}
+
 Finding CheckServersUp(const EnsembleView& view) {
   if (!view.own->has_leader_id() && view.own->refusal().empty() && view.own->role() != "starting") {
     return HealthOf("warning",
@@ -241,8 +253,8 @@ Finding CheckMigration(const EnsembleView& view) {
 
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
-  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckServersUp, CheckDisks,
-                           CheckMembershipChange, CheckFollowers, CheckMigration}) {
+  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckServersUp,
+                           CheckDisks, CheckMembershipChange, CheckFollowers, CheckMigration}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
   if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");
@@ -267,6 +279,7 @@ std::string ProblemOf(const ServerView& server, const EnsembleView& view) {
   if (!view.leader) return "no quorum";
   if (!server.up) return "not following the leader";
   if (state.damaged_records() != 0) return absl::StrCat("damaged log records: ", state.damaged_records());
+  if (!state.report().problem().empty()) return Printable(state.report().problem());
   if (state.disk_low()) return "low on disk space";
   if (state.refusing_growth()) return "refuses writes that add data";
   return IsLagging(server) || !state.report().ready() ? "catching up" : "";

@@ -45,8 +45,9 @@ struct InspectorDependencies {
   const Clock* clock = nullptr;
   service::Service* service = nullptr;  // already started
   std::string version;
-  std::string console_url;      // empty: unknown
-  std::string accepted_losses;  // the contents of SideFile::Losses (D16)
+  std::string console_url;              // empty: unknown
+  const std::string* losses = nullptr;  // the contents of SideFile::Losses (D16); may be null
+  bool form_without_peers = false;
   std::function<ProcessFacts()> process;
   std::function<std::vector<SlowOperation>()> slow;  // newest first
 };

@@ -90,11 +90,16 @@ const char* WatcherKindName(service::WatcherKind kind) {
 }
 
 // Each line is "TIME_MS KIND DESCRIPTION".
-void AddAcceptedLosses(const std::string& lines, ServerId server, v1::PeerState* state) {
-  for (const absl::string_view line : absl::StrSplit(lines, '\n', absl::SkipEmpty())) {
+void AddLosses(const InspectorDependencies& deps, ServerId server, v1::PeerState* state) {
+  for (const absl::string_view line : absl::StrSplit(*deps.losses, '\n', absl::SkipEmpty())) {
     const std::vector<std::string> fields = absl::StrSplit(line, absl::MaxSplits(' ', 2));
     int64_t time_ms = 0;
     if (fields.size() != 3 || !absl::SimpleAtoi(fields[0], &time_ms)) continue;
+    // No operator asked for this one. Removing the key accepts it.
+    if (fields[1] == "formWithoutPeers" && deps.form_without_peers) {
+      state->mutable_report()->set_problem(Printable(fields[2]));
+      continue;
+    }
     v1::AcceptedLoss* loss = state->add_accepted_losses();
     loss->set_time_ms(time_ms);
     loss->set_server_id(ServerNumber(server));
@@ -167,7 +172,7 @@ v1::PeerState LocalState(const InspectorDependencies& deps, absl::Duration leade
   state.set_superseded(status.superseded);
   state.set_diverged(status.diverged);
   for (const ServerId peer : status.diverged_peers) state.add_diverged_peers(ServerNumber(peer));
-  AddAcceptedLosses(deps.accepted_losses, status.server, &state);
+  if (deps.losses != nullptr) AddLosses(deps, status.server, &state);
   state.set_waiting_to_serve(status.waiting_to_serve);
   state.set_membership_changing(status.roster_changing);
   state.set_membership_stalled(status.roster_changing && deps.service->Roster().stalled);

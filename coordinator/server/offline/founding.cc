@@ -9,8 +9,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
-#include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
@@ -50,17 +48,12 @@ absl::StatusOr<std::unique_ptr<storage::DataDirectory>> OpenStagedDirectory(stor
 // D16: the staged directory lists the losses of the one that it replaces, and `loss` if that is not empty.
 absl::Status WriteAcceptedLosses(storage::FileSystem* fs, const ServerConfig& config, const storage::DataPaths& staged,
                                  StorageId id, const std::string& loss) {
-  constexpr size_t kAcceptedLossesMax = 20;
-  std::vector<std::string> lines;
+  std::string losses;
   // A restore needs nothing from the old directory, so it may be unreadable.
-  if (const absl::StatusOr<storage::StoredState> old = ReadPresentHardState(config); old.ok()) {
-    const std::string text = storage::SideFile::Losses(fs, config.data_dir, old->identity.storage).Read().value_or("");
-    lines = absl::StrSplit(text, '\n', absl::SkipEmpty());
-  }
-  if (!loss.empty()) lines.push_back(absl::StrCat(SystemClock().WallMillis(), " ", Printable(loss)));
-  if (lines.empty()) return absl::OkStatus();
-  if (lines.size() > kAcceptedLossesMax) lines.erase(lines.begin());
-  return storage::SideFile::Losses(fs, staged.data_dir, id).Write(absl::StrJoin(lines, "\n"));
+  if (const absl::StatusOr<storage::StoredState> old = ReadPresentHardState(config); old.ok())
+    losses = storage::SideFile::Losses(fs, config.data_dir, old->identity.storage).Read().value_or("");
+  if (!loss.empty()) losses = storage::WithLoss(losses, SystemClock().WallMillis(), loss);
+  return losses.empty() ? absl::OkStatus() : storage::SideFile::Losses(fs, staged.data_dir, id).Write(losses);
 }
 
 class InstallerSink final : public interfaces::RecordSink {
@@ -233,12 +226,15 @@ std::string NextSteps(const ServerConfig& config, const FoundingOptions& options
 }
 
 absl::StatusOr<std::string> Bootstrap(const ServerConfig& config) {
-  const FoundingOptions options;
+  FoundingOptions options;
   SYNOD_ASSIGN_OR_RETURN(const storage::DirectoryLocks locks, LockDataDirectory(config));
   SYNOD_RETURN_IF_ERROR(CheckEmptyDataDirectory(config, "--bootstrap"));
   SYNOD_RETURN_IF_ERROR(CheckFounding(config, options));
   SYNOD_ASSIGN_OR_RETURN(const std::vector<PeerProbe> peers, ProbePeers(config));
   SYNOD_RETURN_IF_ERROR(CheckNoEnsembleAmong(peers, "--bootstrap"));
+  if (const absl::StatusOr<storage::StoredState> present = ReadPresentHardState(config);
+      present.ok() && present->was_wiped)
+    options.loss = "bootstrap an empty ensemble was created after this server's data was lost or set aside";
   SYNOD_ASSIGN_OR_RETURN(const Founded founded, FoundEnsemble(config, locks, options, {}, {}));
   return NextSteps(config, options, founded);
 }
