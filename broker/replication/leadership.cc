@@ -263,19 +263,32 @@ bool Leadership::OthersCanGoOn(int64_t leader_end) const {
   return others >= std::max(assignment_.min_insync_replicas, 2) && high_watermark_ >= leader_end;
 }
 
+bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* state) const {
+  for (const auto& [id, log_dir_id] : state_.eligible) {
+    const auto follower = followers_.find(id);
+    if (follower == followers_.end() || !RegisteredNow(id, follower->second.czxid)) continue;
+    if (follower->second.synced_offset < committed || assignment_.registered.at(id).log_dir_id != log_dir_id) continue;
+    state->isr.push_back(id);
+    state->registrations[id] = {0, log_dir_id};  // as if it had restarted, so its log is compared
+  }
+  return state->isr.size() > state_.isr.size();
+}
+
 std::optional<cluster::PartitionState> Leadership::Resignation() const {
   const bool has_heir = std::any_of(state_.isr.begin(), state_.isr.end(),
                                     [this](BrokerId id) { return id != self_ && MayHaveItAll(id); });
-  if (!has_heir) return std::nullopt;
   cluster::PartitionState without = state_;
+  const int64_t committed = std::max(high_watermark_, state_.eligible_offset);
+  if (!has_heir && !AddEligibleHeirs(committed, &without)) return std::nullopt;
   without.leader = kNoBroker;
   std::erase(without.isr, self_);
   without.registrations.erase(self_);
   without.eligible.clear();
   without.eligible_offset = 0;
+  without.alone_at = {};
   // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
-  if (without.isr.size() == 1 && assignment_.compares_logs && high_watermark_ > 0)
-    without.alone_at = PositionAt(high_watermark_, kNoEpoch);
+  if (without.isr.size() == 1 && assignment_.compares_logs && committed > 0)
+    without.alone_at = PositionAt(committed, kNoEpoch);
   return without;
 }
 

@@ -104,6 +104,24 @@ TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
   EXPECT_EQ(leadership.low_watermark(50), 50);
 }
 
+TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader}, /*end=*/100, /*high_watermark=*/80);
+  cluster::PartitionState state = leadership.state();
+  state.eligible[kN] = assignment_.registered.at(kN).log_dir_id;
+  state.eligible_offset = 90;
+  ++state.version;
+  leadership.OnState(state);
+  leadership.OnDamage(true);
+  Fetch(&leadership, kN, 89, 100);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
+  Fetch(&leadership, kN, 90, 100);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_EQ(resigned->leader, kNoBroker);
+  EXPECT_EQ(resigned->alone_at.offset, 90);
+}
+
 TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
   assignment_.compares_logs = true;
   Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
