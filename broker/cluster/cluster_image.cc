@@ -9,6 +9,7 @@
 #include "broker/cluster/acl_image.h"
 #include "broker/cluster/disk_report.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/history_mark.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/losses.h"
 #include "broker/cluster/maps.h"
@@ -299,11 +300,11 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
         problems[change.path] = std::string(read.message());
       break;
     case Kind::kLoss:
-      delta->losses = true;
-      return losses.Take(path.name, change);
+      return losses.Take(path.name, change, delta);
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
+      if (change.data.has_value()) history.floor = HistoryFloorOf(*change.data);
       if (change.data.has_value() && std::exchange(history.id, change.mzxid) != change.mzxid) {
         for (const auto& [name, topic] : topics) TouchTopic(name, delta);
       }

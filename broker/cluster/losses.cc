@@ -120,7 +120,8 @@ std::string DescribeRanges(const Loss& loss) {
   return text;
 }
 
-void LossList::Take(std::string_view id, const ZnodeChange& change) {
+void LossList::Take(std::string_view id, const ZnodeChange& change, ImageDelta* delta) {
+  delta->losses = true;
   if (change.data.has_value()) {
     entries_[std::string(id)] = DecodeLossOrUnreadable(id, *change.data, change.version);
   } else {

@@ -15,6 +15,7 @@
 
 namespace synod::broker::cluster {
 
+struct ImageDelta;
 struct ZnodeChange;
 
 // Values of Loss::kind. A reader must accept others, which later releases add.
@@ -83,7 +84,7 @@ class LossList {
  public:
   static constexpr size_t kMaxEntries = 100;
 
-  void Take(std::string_view id, const ZnodeChange& change);
+  void Take(std::string_view id, const ZnodeChange& change, ImageDelta* delta);
 
   const std::map<std::string, Loss>& entries() const { return entries_; }  // by id
   size_t unacknowledged() const;

@@ -106,6 +106,7 @@ Figures Node::GetFigures() const {
   const auto unlisted = [&image](const auto& entry) { return image.kept(entry.first.first) == nullptr; };
   figures.partitions.quarantined =
       static_cast<int32_t>(std::ranges::count_if(replicas_.quarantined(), unlisted)) - figures.partitions.truncated;
+  figures.unacknowledged_losses = replicas_.unacknowledged_losses();
   CountGroups(&figures);
   figures.links = links_.reports();
   figures.transactions = apis_.transaction_counts();

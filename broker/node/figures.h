@@ -145,7 +145,8 @@ struct Figures {
   int32_t controller_epoch = 0;
   PartitionCounts partitions;
   int32_t topics = 0;
-  std::vector<BrokerLine> brokers;  // by id
+  uint64_t unacknowledged_losses = 0;  // in the whole cluster (B32)
+  std::vector<BrokerLine> brokers;     // by id
 
   int32_t connections = 0;
   uint64_t connections_opened = 0;

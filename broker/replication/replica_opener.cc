@@ -129,8 +129,10 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   const int64_t high_watermark = std::max(mark.empty() ? 0 : mark.mapped(), closed.high_watermark);
   parts_.offline->OnOpened(name);
   if (directory->slow()) parts_.offline->ReportSoon();
-  return parts_.hosted->Add(std::make_shared<Partition>(parts_.surroundings, directory, name, *std::move(log),
-                                                        high_watermark, closed.reported));
+  Partition* const partition = parts_.hosted->Add(std::make_shared<Partition>(
+      parts_.surroundings, directory, name, *std::move(log), high_watermark, closed.reported));
+  parts_.losses->OnOpened(*partition, high_watermark);
+  return partition;
 }
 
 void ReplicaOpener::OnNotOpened(LogDirectory* directory, const TopicPartition& name, const absl::Status& status) {

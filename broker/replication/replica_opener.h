@@ -19,6 +19,7 @@
 #include "broker/replication/fetchers.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
+#include "broker/replication/loss_detector.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/quarantine/replica_remover.h"
 
@@ -41,6 +42,7 @@ class ReplicaOpener {
     ReplicaRemover* remover = nullptr;
     DirectoryMoves* moves = nullptr;
     Fetchers* fetchers = nullptr;
+    LossDetector* losses = nullptr;
   };
   explicit ReplicaOpener(const Parts& parts) : parts_(parts) {}
   ReplicaOpener(const ReplicaOpener&) = delete;

@@ -7,6 +7,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/replication/loss_reports.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -85,7 +86,10 @@ bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
   const log::PartitionLog& log = *partition->log();
   if (permit.rewind_offset < 0 || log.end_offset() <= permit.rewind_offset || log.last_epoch() != permit.rewind_epoch)
     return true;
-  return partition->Rewind(permit.rewind_offset);
+  const cluster::LogPosition end{log.last_epoch(), log.end_offset()};
+  if (!partition->Rewind(permit.rewind_offset)) return false;
+  ReportRewind(*partition, end);
+  return true;
 }
 
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {

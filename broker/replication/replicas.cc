@@ -28,7 +28,8 @@ Replicas::Replicas(Parts parts)
                     .may_go_offline = std::bind_front(&DiskFailures::MayGoOffline, &disk_failures_),
                     .on_offline = std::bind_front(&DiskFailures::OnOffline, &disk_failures_),
                     .on_reopened = std::bind_front(&DiskFailures::OnReopened, &disk_failures_),
-                    .on_speed_changed = [this] { offline_.ReportSoon(); }},
+                    .on_speed_changed = [this] { offline_.ReportSoon(); },
+                    .losses = &loss_reporter_},
                    parts_.volumes),
       offline_({parts_.loop, parts_.image, &directories_, &hosted_, parts_.on_disk_report}),
       moves_({parts_.options, parts_.clock, parts_.loop, parts_.image, &directories_,
@@ -41,7 +42,7 @@ Replicas::Replicas(Parts parts)
                 }}),
       remover_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
                 &offline_, &history_}),
-      lost_(parts_.options, parts_.store, parts_.image, parts_.loop,
+      lost_(parts_.options, parts_.store, parts_.image, parts_.loop, &loss_detector_,
             [this](const TopicPartition& name) {
               if (!closed_) Update(name);
             }),
@@ -50,7 +51,7 @@ Replicas::Replicas(Parts parts)
                 &progress_),
       roles_({parts_.options->id, parts_.image, &progress_, &hosted_, &fetchers_}),
       opener_({&surroundings_, parts_.image, &progress_, &directories_, &hosted_, &offline_, &lost_, &remover_, &moves_,
-               &fetchers_}),
+               &fetchers_, &loss_detector_}),
       clean_close_({&deadlines_, &directories_, std::bind_front(&HostedReplicas::ForEach, &hosted_),
                     [this] { return opener_.postponed().empty(); }, parts_.image}),
       disk_failures_({parts_.image, &progress_, &deadlines_, &directories_, &hosted_, &offline_, &opener_,
@@ -77,6 +78,8 @@ absl::Status Replicas::Start() {
       // A move that LogDirectories::Reconcile could not finish for lack of descriptors.
       if (directories_.all_open() && !directory->contents()->ready.empty()) disk_failures_.OnReopened();
       RetryPostponed();
+      if (progress_.complete()) loss_detector_.Check();
+      loss_reporter_.Update();
     };
     upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
                                                              for_each, on_disk_checked, parts_.image}));
@@ -100,6 +103,7 @@ void Replicas::CheckInvariants() const {
   opener_.CheckInvariants();
   moves_.CheckInvariants();
   offline_.CheckInvariants();
+  loss_reporter_.CheckInvariants();
   if (closed_) return;
   roles_.CheckInvariants();
   history_.CheckInvariants();
@@ -126,6 +130,7 @@ void Replicas::OnImage(const cluster::ImageDelta& delta) {
   }
   UpdateChanged(delta);
   history_.reporter()->OnImage(delta);
+  if (delta.losses) loss_reporter_.Update();
   if (complete_) remover_.UpdateQuarantine(delta.quarantine || !delta.topics.empty());
 }
 
@@ -159,6 +164,8 @@ void Replicas::OnImageComplete() {
   remover_.UpdateQuarantine(/*image_changed=*/true);
   history_.reporter()->ExamineAll();
   moves_.Resume();
+  loss_detector_.Check();
+  loss_reporter_.Update();
 }
 
 void Replicas::UpdateAll() {
@@ -222,6 +229,7 @@ void Replicas::Update(const TopicPartition& name) {
   // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
   if (lost_.MustWait(name, topic->id)) return roles_.Rest(hosted);
   roles_.Set(hosted, *info);
+  if (info->state.has_value()) loss_detector_.OnState(*hosted, *info->state);
   if (hosted->log()->end_offset() == 0) return lost_.OnEmpty(name);
   if (hosted->high_watermark() == 0) lost_.OnUncommitted(name);
 }

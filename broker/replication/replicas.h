@@ -2,6 +2,7 @@
 // opened, given its role, suspended or removed, and leaves the doing to the classes that it owns.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -27,6 +28,8 @@
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
 #include "broker/replication/in_sync_changes.h"
+#include "broker/replication/loss_detector.h"
+#include "broker/replication/loss_reporter.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/quarantine/lost_history.h"
 #include "broker/replication/quarantine/replica_remover.h"
@@ -83,6 +86,8 @@ class Replicas {
   const Registration& registration() const { return progress_.registration(); }  // czxid 0: none yet
   Deadlines* deadlines() { return &deadlines_; }
   Throttle* leader_throttle() { return &leader_throttle_; }
+  cluster::LossSink* losses() { return &loss_reporter_; }
+  size_t unacknowledged_losses() const { return loss_reporter_.unacknowledged(); }
   const LogDirectories& directories() const { return directories_; }
   const DirectoryMoves& moves() const { return moves_; }
   const OfflineReplicas& offline() const { return offline_; }
@@ -117,6 +122,9 @@ class Replicas {
   EventLog events_{parts_.clock, parts_.loop};
   Throttle leader_throttle_{Throttle::Side::kLeader, parts_.options, parts_.image, parts_.clock};
   Throttle follower_throttle_{Throttle::Side::kFollower, parts_.options, parts_.image, parts_.clock};
+  LossReporter loss_reporter_{{parts_.clock, parts_.loop, parts_.store, parts_.image, &progress_, &directories_}};
+  LossDetector loss_detector_{
+      {parts_.options, parts_.clock, parts_.image, &progress_, &directories_, &hosted_, &loss_reporter_}};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
   LogDirectories directories_;

@@ -6,8 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
+#include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
+#include "broker/log/wal/wal_format.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
@@ -28,6 +30,18 @@ absl::StatusOr<std::set<TopicPartition>> ListReplicas(storage::FileSystem* files
     if (std::optional<TopicPartition> name = ParseReplicaName(entry)) names.insert(*std::move(name));
   }
   return names;
+}
+
+// Fills in `losses` and `corrupt_wals`.
+absl::Status ReadLossEvidence(storage::FileSystem* files, const std::string& path, LogDirectory::Contents* contents) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files->List(path));
+  for (const std::string& entry : entries) {
+    const std::string name = "/" + entry;
+    if (name.starts_with(absl::StrCat(log::kWalFolder, ".corrupt."))) contents->corrupt_wals.insert(entry);
+    if (name != kLossesFile) continue;
+    SYNOD_ASSIGN_OR_RETURN(contents->losses, log::ReadOrFail(files, path + name));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status WriteProbe(const log::Volume& volume) {
@@ -101,6 +115,7 @@ absl::Status LogDirectory::Open() {
   if (files()->IsDirectory(path() + kReadyFolder)) SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
   SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
   found.high_watermarks = ReadHighWatermarks(files(), path());
+  SYNOD_RETURN_IF_ERROR(ReadLossEvidence(files(), path(), &found));
   std::unique_ptr<ReplicaJournal> journal = NewJournal();
   SYNOD_RETURN_IF_ERROR(journal->Load());
   SYNOD_RETURN_IF_ERROR(quarantine_.Load());

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/losses.h"
 #include "broker/log/group_commit.h"
 #include "broker/log/log_files.h"
 #include "broker/log/volume.h"
@@ -26,6 +27,7 @@ namespace synod::broker::replication {
 // Below a log directory (B25): unfinished copies of replicas, and complete ones that are changing places.
 inline constexpr char kCopyFolder[] = "/moves/copy";
 inline constexpr char kReadyFolder[] = "/moves/ready";
+inline constexpr char kLossesFile[] = "/losses";  // of LossReporter
 
 // Loop thread only.
 class LogDirectory {
@@ -43,6 +45,7 @@ class LogDirectory {
     std::function<void(LogDirectory*)> on_offline;  // must close its logs
     std::function<void()> on_reopened;
     std::function<void()> on_speed_changed;
+    cluster::LossSink* losses = nullptr;
   };
   // What was found when it was opened. Its users keep this up to date.
   struct Contents {
@@ -51,8 +54,10 @@ class LogDirectory {
     std::set<TopicPartition> copies;             // left in kCopyFolder
     std::set<TopicPartition> ready;              // in kReadyFolder
     HighWatermarks high_watermarks;
-    bool clean = false;       // its logs were closed in order
-    bool all_opened = false;  // every log has been opened since
+    std::string losses;                  // the text of kLossesFile, until it is taken
+    std::set<std::string> corrupt_wals;  // names of the write-ahead logs that a replay has set aside
+    bool clean = false;                  // its logs were closed in order
+    bool all_opened = false;             // every log has been opened since
   };
 
   // `count`: how many directories the broker has.
@@ -94,6 +99,9 @@ class LogDirectory {
   std::string problem() const;
   uint64_t failures() const { return failures_; }
 
+  BrokerId broker() const { return parts_.options->id; }
+  const cluster::ClusterImage& image() const { return *parts_.image; }
+  cluster::LossSink* losses() const { return parts_.losses; }
   Executor* loop() const { return parts_.loop; }
   Contents* contents() { return &contents_; }
   log::LogFiles* log_files() { return &log_files_; }

@@ -90,6 +90,7 @@ void LostReplicas::WriteMark(const TopicPartition& name) {
   const auto marked = [&state](BrokerId id) { return IsMarkedLost(state, id); };
   state.unused = std::all_of(info.replicas.begin(), info.replicas.end(), marked) &&
                  std::all_of(state.isr.begin(), state.isr.end(), marked);
+  if (state.unused && !image_->cluster_id_lost()) losses_->OnAllReplicasLost(name, state);
   WriteState(
       name, state,
       std::string("this broker's replica is missing or empty; ") +

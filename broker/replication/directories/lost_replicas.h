@@ -21,6 +21,7 @@
 #include "broker/cluster/store.h"
 #include "broker/model/ids.h"
 #include "broker/model/options.h"
+#include "broker/replication/loss_detector.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 
@@ -32,8 +33,8 @@ class LostReplicas {
   // `retry` is called a moment after each write, and leads to the calls below again. All pointers must outlive the
   // object.
   LostReplicas(const BrokerOptions* options, cluster::Store* store, const cluster::ClusterImage* image, Executor* loop,
-               std::function<void(const TopicPartition&)> retry)
-      : options_(options), store_(store), image_(image), loop_(loop), retry_(std::move(retry)) {}
+               LossDetector* losses, std::function<void(const TopicPartition&)> retry)
+      : options_(options), store_(store), image_(image), loop_(loop), losses_(losses), retry_(std::move(retry)) {}
   LostReplicas(const LostReplicas&) = delete;
 
   void OnRegistered(const Registration& registration);
@@ -63,6 +64,7 @@ class LostReplicas {
   cluster::Store* const store_;
   const cluster::ClusterImage* const image_;
   Executor* const loop_;
+  LossDetector* const losses_;
   const std::function<void(const TopicPartition&)> retry_;
   Registration first_registration_;  // of this process; czxid 0: none yet
   std::map<TopicPartition, Missing> missing_;

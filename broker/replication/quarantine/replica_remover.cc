@@ -1,5 +1,6 @@
 #include "broker/replication/quarantine/replica_remover.h"
 
+#include <algorithm>
 #include <bit>
 #include <string>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
+#include "broker/replication/loss_reports.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -82,7 +84,9 @@ absl::Status ReplicaRemover::EraseOrQuarantine(LogDirectory* directory, const To
   switch (FateOf(name, topic_id, summary.has_value() ? summary->last_epoch : kNoEpoch)) {
     case Fate::kLeftOut: {
       SYNOD_ASSIGN_OR_RETURN(const bool has_records, HoldsRecords(directory->files(), path));
-      return has_records ? directory->quarantine()->SetAside(name) : directory->log_files()->Discard(path);
+      if (!has_records) return directory->log_files()->Discard(path);
+      ReportLeftOut(*directory, name, topic_id);
+      return directory->quarantine()->SetAside(name);
     }
     case Fate::kMovedAway:
       parts_.history->Journal(name, topic_id);  // who has the records now
@@ -96,7 +100,20 @@ absl::Status ReplicaRemover::EraseOrQuarantine(LogDirectory* directory, const To
     case Fate::kUnlisted:
       break;
   }
-  return directory->quarantine()->Add(name, topic_id, summary);
+  SYNOD_RETURN_IF_ERROR(directory->quarantine()->Add(name, topic_id, summary));
+  ReportIfVanished(directory, name, topic_id);
+  return absl::OkStatus();
+}
+
+void ReplicaRemover::ReportIfVanished(LogDirectory* directory, const TopicPartition& name,
+                                      const TopicId& topic_id) const {
+  const cluster::ClusterImage& image = *parts_.image;
+  // While the topic exists, the recovery of its partitions takes the replica into account (K12).
+  if (image.topic(topic_id, nullptr) != nullptr || image.unreadable(name.topic) || image.deleted(topic_id)) return;
+  const Quarantine::Log& log = directory->quarantine()->contents().at({topic_id, name});
+  if (log.end_offset >= 0 && log.bytes == 0) return;
+  const LeaderEpoch journaled = parts_.directories->journal().Latest({topic_id, name.partition}).epoch;
+  ReportVanished(*directory, name, topic_id, {std::max(log.last_epoch, journaled), log.end_offset});
 }
 
 void ReplicaRemover::OnNotRemoved(LogDirectory* directory, const absl::Status& status) {

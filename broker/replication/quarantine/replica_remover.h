@@ -65,6 +65,8 @@ class ReplicaRemover {
   };
 
   Fate FateOf(const TopicPartition& name, const TopicId& topic_id, LeaderEpoch last_epoch) const;
+  // For a replica that has just moved to quarantine as kUnlisted.
+  void ReportIfVanished(LogDirectory* directory, const TopicPartition& name, const TopicId& topic_id) const;
   void RemoveStrays(LogDirectory* directory);
   // After a shortage the directory stays where it is, and the removal is postponed.
   void OnNotRemoved(LogDirectory* directory, const absl::Status& status);

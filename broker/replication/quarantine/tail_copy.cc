@@ -7,6 +7,7 @@
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/model/disk_reserve.h"
+#include "broker/replication/loss_reports.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -17,6 +18,7 @@ constexpr size_t kTailBytesAtOnce = 1 << 20;
 // The syncs of producers wait behind this much at most.
 constexpr size_t kTailUnsyncedBytesMax = 8 << 20;
 constexpr absl::Duration kTailCopyRetry = absl::Seconds(1);
+constexpr absl::Duration kLossReportPoll = absl::Milliseconds(150);
 
 // A copy must not fill the disk, which would stop every partition on it.
 absl::Status CheckRoomForTail(const log::DiskSpace& space, size_t bytes) {
@@ -65,12 +67,20 @@ TailCopy::TailCopy(Partition* partition, Surroundings* surroundings, const LogDa
       from_(from),
       end_(partition->log()->end_offset()),
       last_epoch_(partition->log()->last_epoch()) {
-  Begin();
+  // A repair fetches the records again, and a link's rewind is reported by its caller.
+  const bool diverged = partition->role() == Partition::Role::kFollower && damage->from() < 0;
+  diverged ? ReportLoss() : Begin();
 }
 
 // Two logs that end at the same offset in the same leader epoch have the same records.
 bool TailCopy::Covers(int64_t offset) const {
   return from_ <= offset && end_ == partition_.log()->end_offset() && last_epoch_ == partition_.log()->last_epoch();
+}
+
+void TailCopy::ReportLoss() {
+  if (!Covers(from_) || !directory_.is_open()) return;
+  if (ReportTruncation(partition_, from_)) return Begin();
+  directory_.loop()->PostAfter(kLossReportPoll, scope_.Bind([this] { ReportLoss(); }));
 }
 
 void TailCopy::Begin() {

@@ -16,6 +16,7 @@ namespace synod::broker::replication {
 // Owned by its Partition, whose CheckInSync it calls when it is done. Loop thread only: the loop reads a megabyte at a
 // time from memory, and the directory's worker loads and writes. After an error it tries again every second.
 //
+// If a follower's sound log has diverged from its leader's, the loss is reported durably first (B32).
 // The copy is a log of its own, without the records that are corrupt or in a segment that was given up.
 // Invariant: it has a name that a start removes until it is complete and synced, and done() only once its final name is
 // durable.
@@ -34,6 +35,7 @@ class TailCopy {
   struct Target;
   using Step = void (TailCopy::*)();
 
+  void ReportLoss();
   void Begin();
   void CopyNext();
   void Publish();

@@ -1,0 +1,120 @@
+#include "broker/replication/loss_detector.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "broker/cluster/losses.h"
+#include "broker/replication/loss_reports.h"
+
+namespace synod::broker::replication {
+
+std::set<std::string> LossDetector::UnjudgedWals(LogDirectory* directory) const {
+  std::set<std::string> ids;
+  for (const std::string& name : directory->contents()->corrupt_wals) {
+    std::string id = cluster::LossId("wal", name);
+    if (!parts_.reporter->Remembers(id)) ids.insert(std::move(id));
+  }
+  return ids;
+}
+
+LeaderEpoch LossDetector::JournaledEpoch(const TopicId& id, int32_t partition) const {
+  return parts_.directories->journal().Latest({id, partition}).epoch;
+}
+
+void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) {
+  const TopicId& id = partition.topic_id();
+  if (const auto reported = started_again_.extract(partition.name()); reported && reported.mapped() == id) return;
+  const log::PartitionLog& log = *partition.log();
+  const LeaderEpoch epoch = std::max(log.last_epoch(), JournaledEpoch(id, partition.name().partition));
+  // Without an epoch, the replica is new.
+  const bool corrupt_wal = epoch != kNoEpoch && !UnjudgedWals(partition.directory()).empty();
+  if (log.end_offset() < high_watermark || log.damaged_from() >= 0 || corrupt_wal)
+    suspects_.insert_or_assign(partition.name(), Suspect{id, {epoch, high_watermark}, corrupt_wal});
+}
+
+void LossDetector::OnState(const Partition& partition, const cluster::PartitionState& state) {
+  const auto found = suspects_.find(partition.name());
+  if (found == suspects_.end() || partition.role() == Partition::Role::kNone) return;
+  // A restarted member stays in the set under its old registration while it catches up.
+  const auto member = state.registrations.find(parts_.options->id);
+  if (member == state.registrations.end() || member->second != parts_.progress->registration()) return;
+  // It resigns if a follower has the records. If none has, CheckDamage reports it.
+  if (partition.log()->damaged_from() >= 0) return;
+  const Suspect suspect = suspects_.extract(found).mapped();
+  if (suspect.id != partition.topic_id()) return;
+  if (partition.log()->end_offset() < suspect.known.offset) return ReportShortLog(partition, suspect.known);
+  // Otherwise the most recent of several logs was elected (B26).
+  const bool uncompared = state.isr.size() == 1 || state.unclean_epoch == state.leader_epoch;
+  if (suspect.corrupt_wal && partition.role() == Partition::Role::kLeader && uncompared) ReportCorruptWal(partition);
+}
+
+void LossDetector::OnAllReplicasLost(const TopicPartition& name, const cluster::PartitionState& state) {
+  const TopicId& id = parts_.image->topic(name.topic)->id;
+  if (started_again_.contains(name) && started_again_.at(name) == id) return;
+  int64_t committed = state.alone_at.offset;
+  bool exact = false;  // its last high watermark is stored
+  for (const auto& directory : *parts_.directories) {
+    const HighWatermarks& marks = directory->contents()->high_watermarks;
+    const auto mark = marks.find({id, name.partition});
+    if (mark == marks.end()) continue;
+    committed = std::max(committed, mark->second);
+    exact = directory->contents()->clean;
+  }
+  if (const auto suspect = suspects_.extract(name); suspect && suspect.mapped().id == id)
+    committed = std::max(committed, suspect.mapped().known.offset);
+  // Several directories that are missing without a trace of a record were never synced. But a single member may have
+  // committed records since its high watermark was stored, and a log directory that was given up took that along.
+  // Nothing is committed before the epoch is in the journal (K10).
+  const bool untraced = state.isr == std::vector{parts_.options->id} || parts_.options->log_dir_removed;
+  if (committed == 0 && (exact || !untraced || JournaledEpoch(id, name.partition) == kNoEpoch)) return;
+  if (parts_.hosted->Find(name) == nullptr) started_again_[name] = id;
+  ReportReplicasLost(name, id, state.leader_epoch, committed > 0 ? committed : -1, parts_.reporter);
+}
+
+void LossDetector::Check() {
+  CheckDamage();
+  const auto gone = [this](const TopicPartition& name, const TopicId& id) {
+    const cluster::PartitionInfo* const info = parts_.image->partition(name);
+    return info == nullptr || parts_.image->topic(name.topic)->id != id || !ListsBroker(*info, parts_.options->id);
+  };
+  std::erase_if(suspects_, [&](const auto& entry) { return gone(entry.first, entry.second.id); });
+  std::erase_if(started_again_, [&](const auto& entry) { return gone(entry.first, entry.second); });
+  if (std::ranges::any_of(suspects_, [](const auto& entry) { return entry.second.corrupt_wal; })) return;
+  for (const auto& directory : *parts_.directories) {
+    const std::set<std::string> wals = UnjudgedWals(directory.get());
+    const auto judged = [&](const auto& replica) {
+      const TopicPartition& name = replica.first;
+      const cluster::TopicInfo* const topic = parts_.image->topic(name.topic);
+      return topic == nullptr || gone(name, topic->id) || parts_.hosted->Find(name) != nullptr;
+    };
+    if (wals.empty() || !std::ranges::all_of(directory->contents()->replicas, judged)) continue;
+    for (const std::string& id : wals) parts_.reporter->Remember(id);
+  }
+}
+
+bool LossDetector::AllReplicasRun(const TopicPartition& name) const {
+  const cluster::PartitionInfo* const info = parts_.image->partition(name);
+  return info != nullptr && info->offline.empty() &&
+         std::ranges::all_of(info->replicas, [this](BrokerId id) { return parts_.image->broker(id) != nullptr; });
+}
+
+// A follower that has the records takes over within replica.lag.time.max.ms (B27). While one that may have them is
+// down, nothing is known, and the partition is under-replicated.
+void LossDetector::CheckDamage() {
+  const absl::Duration now = parts_.clock->Monotonic();
+  std::map<TopicPartition, absl::Duration> damaged;
+  parts_.hosted->ForEach([&](const Partition* partition) {
+    const TopicPartition& name = partition->name();
+    if (partition->role() != Partition::Role::kLeader || partition->log()->damaged_from() < 0 || !AllReplicasRun(name))
+      return;
+    const absl::Duration since = damaged[name] = damaged_since_.try_emplace(name, now).first->second;
+    const bool sole = parts_.image->partition(name)->replicas.size() == 1;
+    if (!sole && now - since < parts_.options->replica_lag_time_max) return;
+    ReportCorruptRecords(*partition);
+    suspects_.erase(name);
+  });
+  damaged_since_ = std::move(damaged);
+}
+
+}  // namespace synod::broker::replication

@@ -1,0 +1,327 @@
+// B32: which faults of a broker's data are reported as losses, and how a report reaches the cluster's list.
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/losses.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/log/log_files.h"
+#include "broker/log/wal/wal_replay.h"
+#include "tests/support/replica_cluster.h"
+
+namespace synod::broker::replication {
+namespace {
+
+class LossTest : public ::testing::Test {
+ protected:
+  using Lines = std::vector<std::string>;
+  static constexpr char kSegment[] = "/data/t-0/00000000000000000000.log";
+
+  static BrokerOptions Options() {
+    BrokerOptions options;
+    options.topic_defaults = {{"segment.bytes", "4000"}, {"min.insync.replicas", "1"}};
+    options.replica_lag_time_max = absl::Seconds(3);
+    return options;
+  }
+  // With offsets 0 to 4. `stored`: the brokers have written their high watermarks.
+  void Create(const std::vector<int32_t>& replicas, bool stored = true, bool unclean = false) {
+    brokers_.UseRealElections(unclean);
+    brokers_.Run(absl::Milliseconds(50));
+    brokers_.CreateTopic("t", replicas);
+    brokers_.Run(absl::Milliseconds(50));
+    Write(5);
+    if (stored) brokers_.Run(2 * brokers_.options.high_watermark_checkpoint_interval);
+  }
+  void Write(int count, const std::string& value = std::string(1000, 'x')) {
+    for (int i = 0; i < count; ++i) {
+      const auto sent = brokers_.Send(value);
+      ASSERT_TRUE(brokers_.RunUntil([&] { return sent->acknowledged(); }));
+    }
+  }
+  // Afterwards the segments alone hold the records.
+  void Kill(int32_t id) {
+    brokers_.Crash(id, sim::CrashKind::kKeepAll);
+    ASSERT_TRUE(log::ReplayWriteAheadLog(&brokers_.disk(id), "/data").ok());
+  }
+  void RemoveReplica(int32_t id) { ASSERT_TRUE(log::RemoveTree(&brokers_.disk(id), "/data/t-0").ok()); }
+  // Leaves offsets 0 and 1, and no checkpoint that would show it.
+  void Shorten(int32_t id) {
+    brokers_.disk(id).Put(kSegment, brokers_.disk(id).Contents(kSegment).substr(0, 2500));
+    ASSERT_TRUE(log::RemoveTree(&brokers_.disk(id), "/data/t-0/checkpoint").ok());
+  }
+  // Cuts the power after two more records, and damages the frame of the first.
+  void CorruptWal(int32_t id) {
+    Write(1, "needle");
+    Write(1, "last");
+    brokers_.Crash(id);
+    for (const std::string& file : brokers_.disk(id).Files("/data/wal/")) {
+      const size_t at = brokers_.disk(id).Contents(file).find("needle");
+      if (at != std::string::npos) brokers_.disk(id).FlipBit(file, at, 0);
+    }
+  }
+  void MeetCorruption(int32_t id) {
+    brokers_.disk(id).FlipBit(kSegment, 1500, 0);
+    std::string out;
+    ASSERT_TRUE(absl::IsDataLoss(brokers_.Replica(id)->log()->Read(1, 2, 4000, true, &out).status()));
+  }
+  // Broker 1 alone acknowledges offsets 5 to 7 and crashes. Broker 2 is elected without them.
+  void ElectUncleanly() {
+    Create({1, 2}, /*stored=*/false, /*unclean=*/true);
+    brokers_.Crash(2);
+    ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->isr.size() == 1; }));
+    Write(3);
+    brokers_.Crash(1);
+    brokers_.Start(2);
+    ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->leader == BrokerId(2); }));
+  }
+  void Restart(int32_t id) {
+    brokers_.Crash(id);
+    brokers_.Start(id);
+  }
+  void SetState(const cluster::PartitionState& state) {
+    brokers_.ensemble.Commit(
+        {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  }
+  bool Report(int32_t partition, const std::string& kind = "test") {
+    return brokers_.at(1).replicas->losses()->Report(
+        {.id = cluster::LossId(kind, absl::StrCat(partition)), .kind = kind, .ranges = {{{"t", partition}}}});
+  }
+
+  // As broker 3 sees it, which has no replica.
+  const cluster::LossList& List() { return brokers_.at(3).image.losses(); }
+  Lines Settled() {
+    brokers_.Run(absl::Seconds(15));
+    Lines lines;
+    for (const auto& [id, loss] : List().entries())
+      lines.push_back(absl::StrCat(loss.acknowledged ? "acknowledged " : "", loss.kind, " ", DescribeRanges(loss)));
+    return lines;
+  }
+  void AcknowledgeAll() {
+    for (const auto& [id, loss] : List().entries()) brokers_.ensemble.Commit({cluster::AcknowledgeLoss(loss)});
+  }
+  void RemoveList() { brokers_.ensemble.Commit({cluster::Write::DeleteTree(std::string(cluster::kLossesPath))}); }
+
+  ReplicaCluster brokers_{1, 3, Options()};
+};
+
+TEST_F(LossTest, B32TruncatedRecordsAreReportedOnceWhereverThePowerFails) {
+  ElectUncleanly();
+  brokers_.on_fatal = [](const absl::Status&) {};
+  brokers_.checks_invariants = false;
+  brokers_.ensemble.full_below = cluster::kLossesPath;
+  for (uint64_t syncs = 0; brokers_.State()->isr.size() == 1; ++syncs) {
+    ASSERT_LT(syncs, 100u);
+    brokers_.Start(1);
+    brokers_.disk(1).StopAfterSyncs(syncs);
+    ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.disk(1).stopped() || brokers_.State()->isr.size() == 2; }));
+    brokers_.Crash(1);
+  }
+  brokers_.ensemble.full_below.clear();
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"truncated t-0 offsets 5 to 7"});
+  EXPECT_EQ(brokers_.at(2).replicas->unacknowledged_losses(), 1u);
+}
+
+TEST_F(LossTest, B32WhatFollowsFromAnOperatorsElectionIsAcknowledged) {
+  ElectUncleanly();
+  cluster::PartitionState state = *brokers_.State();
+  state.unclean_accepted = true;
+  SetState(state);
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"acknowledged truncated t-0 offsets 5 to 7"});
+  EXPECT_EQ(brokers_.at(1).replicas->unacknowledged_losses(), 0u);
+}
+
+TEST_F(LossTest, B32ARepairFromAnotherReplicaIsNoLoss) {
+  Create({1, 2});
+  const auto expect_repaired = [&](int32_t id) {
+    EXPECT_EQ(Settled(), Lines{});
+    EXPECT_EQ(brokers_.Log(id), brokers_.Log(3 - id));
+    EXPECT_EQ(brokers_.State()->isr.size(), 2u);
+  };
+  CorruptWal(2);
+  brokers_.Start(2);
+  expect_repaired(2);
+  EXPECT_FALSE(brokers_.disk(2).Files("/data/wal.corrupt.").empty());
+  Kill(2);
+  Shorten(2);
+  brokers_.Start(2);
+  expect_repaired(2);
+  Kill(2);
+  RemoveReplica(2);
+  brokers_.Start(2);
+  expect_repaired(2);
+  MeetCorruption(1);
+  expect_repaired(1);
+  // The corrupt write-ahead log is still there, and says nothing about a later start.
+  brokers_.Crash(1);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->isr.size() == 1; }));
+  Restart(2);
+  EXPECT_EQ(Settled(), Lines{});
+  EXPECT_EQ(brokers_.State()->leader, BrokerId(2));
+}
+
+TEST_F(LossTest, B32ASoleReplicaThatIsShorterThanItsHighWatermark) {
+  Create({1});
+  Kill(1);
+  Shorten(1);
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"short-log t-0 offsets 2 to 4"});
+}
+
+TEST_F(LossTest, B32ASoleReplicaWhoseDirectoryIsGone) {
+  Create({1});
+  Kill(1);
+  RemoveReplica(1);
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"replicas-lost t-0 offsets 0 to 4"});
+}
+
+TEST_F(LossTest, B32ASoleReplicaThatIsGoneBeforeItsHighWatermarkWasStored) {
+  Create({1}, /*stored=*/false);
+  Kill(1);
+  RemoveReplica(1);
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"replicas-lost t-0"});
+}
+
+TEST_F(LossTest, B32AllReplicasAreGone) {
+  Create({1, 2});
+  brokers_.SetControllerAway(true);
+  for (const int32_t id : {1, 2}) {
+    Kill(id);
+    RemoveReplica(id);
+  }
+  for (const int32_t id : {1, 2}) brokers_.Start(id);
+  brokers_.SetControllerAway(false);
+  const Lines lines = Settled();
+  EXPECT_EQ(std::ranges::count(lines, "replicas-lost t-0 offsets 0 to 4"), 1) << ::testing::PrintToString(lines);
+}
+
+TEST_F(LossTest, B32ACorruptWriteAheadLogOfASoleReplicaIsReportedOnce) {
+  Create({1}, /*stored=*/false);
+  CorruptWal(1);
+  brokers_.Start(1);
+  const Lines lines = Settled();
+  EXPECT_EQ(brokers_.Log(1).size(), 5u);
+  EXPECT_EQ(lines, Lines{"short-log t-0 from offset 5"});
+  Write(1);
+  Restart(1);
+  EXPECT_EQ(Settled(), lines);
+}
+
+TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {
+  Create({1});
+  MeetCorruption(1);
+  EXPECT_EQ(Settled(), Lines{"corrupt-records t-0 from offset 1"});
+  AcknowledgeAll();
+  Restart(1);
+  EXPECT_EQ(Settled(), Lines{"acknowledged corrupt-records t-0 from offset 1"});
+}
+
+TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
+  Create({1}, /*stored=*/false);
+  brokers_.DeleteTopic("t");
+  EXPECT_EQ(Settled(), Lines{});
+  Create({1}, /*stored=*/false);
+  brokers_.ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicPath("t"))});
+  EXPECT_EQ(Settled(), Lines{"topic-vanished t-0"});
+}
+
+TEST_F(LossTest, B32ALogThatARecoveryLeftOutIsAnAcknowledgedLoss) {
+  Create({1, 2}, /*stored=*/false);
+  brokers_.Crash(2);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->isr.size() == 1; }));
+  cluster::PartitionState state = *brokers_.State();
+  state.leader_epoch = state.leader_epoch + cluster::kRecoveryEpochGap;
+  state.recovered = {state.leader_epoch, {BrokerId(1)}};
+  SetState(state);
+  brokers_.Start(2);
+  EXPECT_EQ(Settled(), Lines{"acknowledged left-out t-0"});
+}
+
+TEST_F(LossTest, B32AReportSurvivesAPowerCutWhileTheEnsembleIsUnreachable) {
+  brokers_.Run(absl::Seconds(1));
+  brokers_.at(1).store->Cut();
+  EXPECT_FALSE(Report(0));
+  EXPECT_EQ(brokers_.at(1).replicas->unacknowledged_losses(), 1u);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return Report(0); }));
+  Restart(1);
+  EXPECT_EQ(Settled(), Lines{"test t-0"});
+}
+
+TEST_F(LossTest, B32AFullDiskDoesNotHoldBackAReport) {
+  brokers_.Run(absl::Seconds(1));
+  brokers_.disk(1).SetCapacity(1);
+  Report(0);
+  EXPECT_EQ(Settled(), Lines{"test t-0"});
+  EXPECT_FALSE(brokers_.disk(1).Exists("/data/losses"));
+  EXPECT_TRUE(Report(0));
+}
+
+TEST_F(LossTest, B32BrokersPutBackWhatTheEnsembleForgetsUnlessItWasAcknowledged) {
+  brokers_.ensemble.Commit({cluster::RecordLoss({.id = "1", .kind = "controller", .ranges = {{{"t", 0}}}})});
+  ASSERT_EQ(Settled(), Lines{"controller t-0"});
+  for (const int32_t id : {1, 2, 3}) brokers_.Crash(id);
+  RemoveList();
+  for (const int32_t id : {1, 2, 3}) brokers_.Start(id);
+  EXPECT_EQ(Settled(), Lines{"controller t-0"});
+  const cluster::Loss first = List().entries().at("1");
+  AcknowledgeAll();
+  EXPECT_EQ(brokers_.ensemble.Commit({cluster::RecordLoss(first)}).result, cluster::WriteResult::kDone);
+  EXPECT_EQ(Settled(), Lines{"acknowledged controller t-0"});
+  RemoveList();
+  EXPECT_EQ(Settled(), Lines{});
+}
+
+TEST_F(LossTest, B32TenThousandPartitionsMakeAFewSmallEntries) {
+  for (int32_t partition = 0; partition < 10'000; ++partition) {
+    Report(partition);
+    if (partition % 500 == 0) brokers_.Run(absl::Seconds(1));
+  }
+  EXPECT_LE(Settled().size(), 4u);
+  int64_t partitions = 0;
+  for (const auto& [id, loss] : List().entries()) {
+    partitions += std::ssize(loss.ranges) + loss.omitted;
+    EXPECT_LT(brokers_.ensemble.Get(cluster::LossPath(id))->data.size(), 2000u);
+  }
+  EXPECT_EQ(partitions, 10'000);
+}
+
+TEST_F(LossTest, B32AFullListDropsAcknowledgedEntriesFirstAndThenCounts) {
+  constexpr size_t kMax = cluster::LossList::kMaxEntries;
+  int32_t kinds = 0;
+  const auto report = [&](size_t count) {
+    for (size_t i = 0; i < count; ++i) Report(0, absl::StrCat("kind", kinds++));
+    EXPECT_LE(Settled().size(), kMax);
+  };
+  report(10);
+  AcknowledgeAll();
+  report(kMax);
+  EXPECT_EQ(List().unacknowledged(), kMax);
+  EXPECT_FALSE(List().entries().contains(cluster::kOverflowLoss));
+  report(5);
+  EXPECT_EQ(List().entries().at(cluster::kOverflowLoss).omitted, 6);
+  brokers_.ensemble.Commit({cluster::AcknowledgeLoss(List().entries().at(cluster::kOverflowLoss))});
+  report(1);
+  EXPECT_EQ(List().unacknowledged(), kMax);
+  EXPECT_EQ(List().entries().at(cluster::kOverflowLoss).omitted, 1);
+}
+
+TEST(LossCodec, B32KeepsEveryFieldAndTakesGarbageForALoss) {
+  const cluster::Loss loss{"id", "kind", BrokerId(2), 17, "why \"\n", {{{"t", 1}, 2, 3}}, 4, true, 5};
+  EXPECT_EQ(*cluster::DecodeLoss("id", cluster::EncodeLoss(loss), 5), loss);
+  for (const char* data : {"", "{", "[]", R"({"acknowledged":true})"}) {
+    const cluster::Loss garbled = cluster::DecodeLossOrUnreadable("id", data, 0);
+    EXPECT_TRUE(garbled.kind == cluster::kUnreadableLoss && !garbled.acknowledged) << data;
+  }
+  // Ids are stored, so they must not change between releases.
+  EXPECT_EQ(cluster::LossId("a", "b"), "c31904682941");
+}
+
+}  // namespace
+}  // namespace synod::broker::replication
