@@ -58,6 +58,7 @@ CASES = [
     ("MembershipChangeStuck", "coordinator", {"synod_roster_change_in_progress": 1}),
     ("MembershipChangeStuck", "coordinator", {"synod_pending_servers": 1}),
     ("CoordinatorSuperseded", "coordinator", {"synod_superseded/3": 1}),
+    ("CoordinatorDiverged", "coordinator", {"synod_diverged/3": 1}),
     ("BackupOld", "coordinator", {"synod_backup_last_success_timestamp_seconds": -26 * 3600,
                                   "synod_backup_last_success_timestamp_seconds/2": -26 * 3600}),
     ("", "coordinator", {"synod_archive_timestamp_seconds/1": "0+60x90"}),
@@ -71,6 +72,8 @@ CASES = [
     ("UnderReplicated", "broker", {"synod_broker_under_replicated_partitions/1": 4}),
     ("QuarantinedReplicas", "broker", {"synod_broker_quarantined_replicas/3": 1}),
     ("TruncatedRecords", "broker", {"synod_broker_truncated_logs/3": 1}),
+    ("DataLoss", "broker", {"synod_broker_unacknowledged_losses/2": 1}),
+    ("", "broker", {"synod_broker_unacknowledged_losses": "1x85 0x4"}),  # acknowledged
     ("LinkFault", "broker", {"synod_broker_link_faults/2": 1}),
     ("LinkLagging", "broker", {"synod_broker_link_lag_seconds/2": 90}),
     ("LastStableOffsetStuck", "broker", {"synod_partition_last_stable_offset": 5, "synod_partition_high_watermark": 6}),
@@ -197,6 +200,8 @@ def prometheus_answers_every_query_from_a_running_cluster(site):
         eventually(lambda: alerts() <= {"SynodSlowSyncs", "SynodBrokerDiskLow", "SynodCoordinatorDiskLow", "SynodFrequentElections",
                                         "SynodLogDirectorySlow"}, "no alert is pending", DEADLINE_SECONDS)
         equal({rule["name"]: rule["lastError"] for group in api("rules")["groups"] for rule in group["rules"] if rule.get("lastError")}, {})
+        site.synod("create", "-p", "/synod/losses/garbled", "{")
+        eventually(lambda: "SynodDataLoss" in alerts(), "the loss raises its alert", DEADLINE_SECONDS)
         for host, expected in ((brokers[1], {"SynodBrokerDown", "SynodUnderReplicated"}),
                                (servers[0], {"SynodCoordinatorDown", "SynodQuorumAtRisk"}), (servers[1], {"SynodNoQuorum"})):
             host.stop()

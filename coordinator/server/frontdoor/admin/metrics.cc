@@ -50,6 +50,9 @@ void OwnNames(const service::ServerStatus& status, const service::ServiceStats& 
                {"lineage_id", absl::StrFormat("%016x", status.lineage.value())}});
   out->Gauge("synod_superseded", "1 if a restored or recovered ensemble has replaced that of this server")
       .Add(status.superseded ? 1 : 0);
+  out->Gauge("synod_diverged",
+             "1 if this server has stopped serving because its committed log contradicts its leader's")
+      .Add(status.diverged ? 1 : 0);
   out->Gauge("synod_waiting_to_serve", "1 if a new ensemble waits for a majority of its voters or for the fence time")
       .Add(status.waiting_to_serve ? 1 : 0);
   out->Gauge("synod_fence_wait_remaining_seconds", "Time that a restored ensemble still waits before it serves")

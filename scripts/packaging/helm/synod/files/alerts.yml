@@ -134,6 +134,12 @@ groups:
         annotations:
           summary: "Coordinator {{ $labels.instance }} belongs to an ensemble that a restore or recovery replaced"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#lost-majority
+      - alert: SynodCoordinatorDiverged
+        expr: synod_diverged{job="synod-coordinator"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Coordinator {{ $labels.instance }} has stopped serving, because it has committed writes that the ensemble lacks"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#diverged-coordinator
       - alert: SynodBackupOld
         expr: >-
           time() - max by (synod_cluster) (max_over_time(synod_backup_last_success_timestamp_seconds{job="synod-coordinator"}[26h])) > 25 * 3600
@@ -208,6 +214,12 @@ groups:
         annotations:
           summary: "Broker {{ $labels.instance }} truncated records that may have been committed, and keeps {{ $value }} copies for a limited time"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#truncated-records
+      - alert: SynodDataLoss
+        expr: max by (synod_cluster) (synod_broker_unacknowledged_losses{job="synod-broker"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} data losses are not acknowledged; run synod loss list"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#data-loss
       - alert: SynodLinkFault
         expr: synod_broker_link_faults{job="synod-broker"} > 0
         for: 2m
