@@ -84,10 +84,10 @@ TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItW
 
 TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
   assignment_.compares_logs = true;
-  assignment_.min_insync_replicas = 2;
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
   assignment_.registered.erase(kN);
   assignment_.registered.erase(kK);
-  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
+  leadership.SetAssignment(assignment_);
   const std::optional<cluster::PartitionState> alone = leadership.BeginChange(100, At(1));
   ASSERT_EQ(Isr(alone), Ids{kLeader});
   EXPECT_TRUE(alone->eligible.contains(kN));
@@ -376,6 +376,11 @@ TEST_F(LeadershipTest, LowWatermarkIsThatOfAllRegisteredReplicas) {
   EXPECT_EQ(leadership.low_watermark(50), 40);
   assignment_.registered.erase(kN);
   leadership.SetAssignment(assignment_);
+  EXPECT_EQ(leadership.low_watermark(50), -1) << "N could be elected with the deleted records";
+  cluster::PartitionState state = leadership.state();
+  std::erase(state.isr, kN);
+  ++state.version;
+  leadership.OnState(state);
   EXPECT_EQ(leadership.low_watermark(50), 45);
 }
 
