@@ -26,6 +26,14 @@ void ClusterFacts::See(const ZnodeChange& change) {
   if (!change.data.has_value() || !parts_.judge->Exists(partition)) return void(partitions_.erase(partition));
   const StateJudge::PartitionState& state = parts_.judge->states().states().at(partition);
   Tracked& tracked = partitions_[partition];
+  for (const auto& [id, registration] : state.registrations) {
+    if (registration.log_dir_id == broker::cluster::kLostLogDirId) {
+      tracked.missing.insert(id);
+    } else {
+      tracked.missing.erase(id);
+    }
+  }
+  tracked.counted_before = tracked.counted;
   if (state.unused) tracked.counted = {};
   tracked.counted.OnInSyncSet(broker::Numbers(state.isr), static_cast<int>(parts_.judge->MinInSync(partition)));
   const bool led = state.leader != broker::kNoBroker;
@@ -44,16 +52,26 @@ std::vector<BrokerId> ClusterFacts::BrokersOf(const TopicPartition& partition) c
 }
 
 PartitionFacts ClusterFacts::Of(const TopicPartition& partition) const {
+  return Gather(partition, partitions_.at(partition).counted);
+}
+
+PartitionFacts ClusterFacts::BeforeLastState(const TopicPartition& partition) const {
+  return Gather(partition, partitions_.at(partition).counted_before);
+}
+
+PartitionFacts ClusterFacts::Gather(const TopicPartition& partition, const CountedReplicas& counted) const {
   using Disk = ReplicaFacts::Disk;
   PartitionFacts facts;
   facts.min_insync_replicas = static_cast<int>(parts_.judge->MinInSync(partition));
   facts.waits_for_absent = absent_wait_ == absl::InfiniteDuration();
   for (const BrokerId id : BrokersOf(partition)) {
-    const Disk tampered = outdated_.contains(id.value()) ? Disk::kOutdated : Disk::kEmpty;
+    Disk disk = parts_.broker(id).tampered() ? Disk::kEmpty : Disk::kIntact;
+    if (outdated_.contains(id.value())) disk = Disk::kOutdated;
+    if (partitions_.at(partition).missing.contains(id)) disk = Disk::kEmpty;
     facts.replicas.push_back({.running = parts_.broker(id).powered(),
-                              .disk = parts_.broker(id).tampered() ? tampered : Disk::kIntact,
+                              .disk = disk,
                               .in_sync = Contains(parts_.judge->states().states().at(partition).isr, id),
-                              .counted = partitions_.at(partition).counted.contains(id.value())});
+                              .counted = counted.contains(id.value())});
   }
   return facts;
 }

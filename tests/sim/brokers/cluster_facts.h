@@ -31,6 +31,8 @@ class ClusterFacts {
   std::vector<broker::BrokerId> BrokersOf(const TopicPartition& partition) const;
   // In that order. A broker counts as running if it is switched on, and no end offset is filled in.
   PartitionFacts Of(const TopicPartition& partition) const;
+  // The same, but the replicas count as they did before the last state was written.
+  PartitionFacts BeforeLastState(const TopicPartition& partition) const;
   // Whether the partition has been without a leader for absent_wait(), or was before its present leader epoch.
   bool HasWaited(const TopicPartition& partition) const;
   absl::Duration RegisteredFor(broker::BrokerId id) const;
@@ -38,6 +40,9 @@ class ClusterFacts {
  private:
   struct Tracked {
     CountedReplicas counted;
+    CountedReplicas counted_before;
+    // They found no directory, which a power cut before the first sync is enough for, and have not rejoined (B10).
+    std::set<broker::BrokerId> missing;
     bool led = true;
     absl::Duration leaderless_since = absl::InfiniteDuration();
     broker::LeaderEpoch epoch = broker::kNoEpoch;
@@ -47,6 +52,7 @@ class ClusterFacts {
     absl::Duration since;
   };
   void See(const broker::cluster::ZnodeChange& change);
+  PartitionFacts Gather(const TopicPartition& partition, const CountedReplicas& counted) const;
 
   const RunParts parts_;
   absl::Duration absent_wait_;

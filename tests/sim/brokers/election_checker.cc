@@ -15,6 +15,8 @@ namespace {
 
 // An election that was decided before a broker registered may be stored up to this much later.
 constexpr absl::Duration kElectionInFlight = absl::Milliseconds(200);
+// No run writes so many. A flipped base offset must not make the checker exhaust the memory.
+constexpr int64_t kMostRecords = 1'000'000;
 
 // Logs that have the same leader epoch at an offset are equal up to it.
 int64_t CommonEnd(const broker::log::PartitionLog& log, const std::vector<broker::LeaderEpoch>& committed) {
@@ -36,7 +38,7 @@ ElectionChecker::ElectionChecker(const RunParts& parts, const ClusterFacts* fact
 
 void ElectionChecker::SeeElection(const TopicPartition& partition, const StateJudge::PartitionState& state) {
   History& history = histories_[partition];
-  PartitionFacts facts = facts_.Of(partition);
+  PartitionFacts facts = facts_.BeforeLastState(partition);
   facts.acknowledged_end = std::ssize(history.committed);
   const std::vector<BrokerId> ids = facts_.BrokersOf(partition);
   bool lacks_counted = false;
@@ -44,8 +46,10 @@ void ElectionChecker::SeeElection(const TopicPartition& partition, const StateJu
     ReplicaFacts& replica = facts.replicas[i];
     const Partition* const open = parts_.broker(ids[i]).Find(partition);
     const bool damaged = open != nullptr && open->log()->damaged_from() >= 0;
-    replica.running = ids[i] == state.leader || facts_.RegisteredFor(ids[i]) > kElectionInFlight;
-    if (open != nullptr && !damaged) replica.end = CommonEnd(*open->log(), history.committed);
+    // One that has just registered need not have been considered, but its outdated log may have been.
+    const bool considered = ids[i] == state.leader || facts_.RegisteredFor(ids[i]) > kElectionInFlight;
+    replica.running = considered || (open != nullptr && replica.disk != ReplicaFacts::Disk::kIntact);
+    if (considered && open != nullptr && !damaged) replica.end = CommonEnd(*open->log(), history.committed);
     lacks_counted |= replica.counted && open == nullptr;
   }
   const Obligation obligation = ObligationOf(facts);
@@ -69,6 +73,9 @@ void ElectionChecker::Look() {
     History& history = histories_[partition];
     if (std::exchange(history.judged, state.leader_epoch) != state.leader_epoch) JudgeLeader(*leader, &history);
     if (leader->high_watermark() <= std::ssize(history.committed)) continue;
+    if (leader->high_watermark() > kMostRecords)
+      return parts_.loop->Fail(
+          absl::StrCat(partition.ToString(), " has the high watermark ", leader->high_watermark()));
     while (std::ssize(history.committed) < leader->high_watermark())
       history.committed.push_back(leader->log()->EpochAt(std::ssize(history.committed)));
     for (const BrokerId id : leader->leadership()->state().isr) history.held[id] = leader->high_watermark();

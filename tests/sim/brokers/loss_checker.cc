@@ -26,21 +26,26 @@ LossChecker::LossChecker(const RunParts& parts, const ClusterFacts* facts) : par
 void LossChecker::SeeState(const TopicPartition& partition) {
   const auto state = parts_.judge->states().states().find(partition);
   if (state == parts_.judge->states().states().end() || !parts_.judge->Exists(partition)) return;
-  if (state->second.unclean_epoch == state->second.leader_epoch && facts_.HasWaited(partition))
-    waited_.insert(partition);
-  const auto complete = [](const ReplicaFacts& each) {
-    return each.counted && each.disk == ReplicaFacts::Disk::kIntact;
-  };
-  if (std::ranges::none_of(facts_.Of(partition).replicas, complete)) exposed_.insert(partition);
+  if (state->second.leader != broker::kNoBroker && state->second.unclean_epoch == state->second.leader_epoch) {
+    if (facts_.forced(partition)) exposed_.insert(partition);
+    if (facts_.HasWaited(partition))
+      (parts_.broker(state->second.leader).tampered() ? exposed_ : waited_).insert(partition);
+  }
+  for (const PartitionFacts& facts : {facts_.BeforeLastState(partition), facts_.Of(partition)}) {
+    const auto complete = [](const ReplicaFacts& each) {
+      return each.counted && each.disk == ReplicaFacts::Disk::kIntact;
+    };
+    if (std::ranges::any_of(facts.replicas, &ReplicaFacts::counted) && std::ranges::none_of(facts.replicas, complete))
+      exposed_.insert(partition);
+  }
 }
 
 bool LossChecker::MayHaveLost(const std::string& kind, const TopicPartition& partition) {
   if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
   if (kind == cluster::kLeftOutLoss) return restores_;
   SeeState(partition);
-  if (exposed_.contains(partition)) return true;
-  if (kind == cluster::kTruncatedLoss && (restores_ || waited_.contains(partition))) return true;
-  return (kind == cluster::kTruncatedLoss || kind == cluster::kUncleanElectionLoss) && facts_.forced(partition);
+  return exposed_.contains(partition) ||
+         (kind == cluster::kTruncatedLoss && (restores_ || waited_.contains(partition)));
 }
 
 void LossChecker::SeeLoss(const cluster::Loss& loss) {

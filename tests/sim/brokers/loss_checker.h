@@ -1,7 +1,7 @@
 // Watches the cluster's list of losses (B32). An entry may name a partition only if, for all that the brokers can know,
 // records may be lost there:
 // - The disks of all replicas that must have every acknowledged record were tampered with.
-// - An unclean election was allowed.
+// - There was an unclean election, or a tampered replica was elected without an absent one.
 // - Records were set aside after an election that had waited in vain for an absent replica.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.
@@ -37,8 +37,8 @@ class LossChecker {
   const RunParts parts_;
   const ClusterFacts& facts_;
   std::map<std::string, broker::cluster::Loss> entries_;  // by id
-  std::set<broker::TopicPartition> exposed_;              // had no intact complete replica at some time
-  std::set<broker::TopicPartition> waited_;
+  std::set<broker::TopicPartition> exposed_;              // for one of the first two reasons
+  std::set<broker::TopicPartition> waited_;               // for the third
   std::set<std::string> vanished_;
   bool restores_ = false;
 };
