@@ -38,13 +38,8 @@ bool KnowsMore(SimBroker& machine, const MemoryTree& snapshot) {
   });
 }
 
-size_t RollbackReportsIn(const MemoryTree& tree) {
-  const auto is_rollback = [](const auto& entry) {
-    return broker::cluster::DecodeLossOrUnreadable(entry.first, entry.second.data, 0).kind ==
-           broker::cluster::kMetadataRollbackLoss;
-  };
-  return static_cast<size_t>(
-      std::ranges::count_if(tree.Children(std::string(broker::cluster::kLossesPath)), is_rollback));
+int32_t ClusterIdVersion(const MemoryTree& tree) {
+  return tree.Get(std::string(broker::cluster::kClusterIdPath)).value().version;
 }
 
 void WriteOffline(MemoryTree* tree, const broker::cluster::Write& write) {
@@ -103,18 +98,28 @@ bool Restores::RollBack(const ClusterJudge::Brokers& brokers, Calendar* calendar
     while (tree.zxid() <= lost_zxid) WriteOffline(&tree, broker::cluster::Write::Put("/other-application", ""));
   }
   Install(std::move(tree));
-  ++rollback_reports_;
+  rolled_back_ms_ = calendar->wall_ms;
   return true;
 }
 
 std::string Restores::WrongRollbackReports() const {
-  const size_t reports = RollbackReportsIn(ensemble_->tree());
-  if (reports == rollback_reports_) return "";
-  return absl::StrCat("the list of losses has ", reports, " rollbacks instead of ", rollback_reports_, " (K15)");
+  const int32_t histories = ClusterIdVersion(ensemble_->tree()) - installed_version_;
+  if (histories != (rolled_back_ms_ == 0 ? 0 : 1)) {
+    return absl::StrCat("the brokers began ", histories, " histories after the last ",
+                        rolled_back_ms_ == 0 ? "restore" : "rollback", " (K15)");
+  }
+  const auto reports_it = [this](const auto& entry) {
+    const broker::cluster::Loss loss = broker::cluster::DecodeLossOrUnreadable(entry.first, entry.second.data, 0);
+    return loss.kind == broker::cluster::kMetadataRollbackLoss && loss.time_ms == rolled_back_ms_ && !loss.acknowledged;
+  };
+  const auto losses = ensemble_->tree().Children(std::string(broker::cluster::kLossesPath));
+  if (rolled_back_ms_ == 0 || std::ranges::any_of(losses, reports_it)) return "";
+  return "the last rollback is not in the list of losses (K15)";
 }
 
 void Restores::Install(MemoryTree tree) {
-  rollback_reports_ = RollbackReportsIn(tree);
+  installed_version_ = ClusterIdVersion(tree);
+  rolled_back_ms_ = 0;
   judge_->OnRestore(tree.All());
   if (observer_) observer_(tree.All());
   ensemble_->Restore(std::move(tree));

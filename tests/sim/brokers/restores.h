@@ -2,7 +2,6 @@
 // as a snapshot of its machine would (K15).
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -29,7 +28,7 @@ class Restores {
   // Puts the last backup back as it was, with its zxids and versions. False, and nothing happens: a broker's disks know
   // nothing newer than the backup, which is a documented limit of the detection.
   bool RollBack(const ClusterJudge::Brokers& brokers, Calendar* calendar, Random* random);
-  // When all has settled. Empty: each rollback has exactly one entry in the list of losses, and no restore has such.
+  // When all has settled. Empty: the brokers have begun and reported one history after a rollback, and none otherwise.
   std::string WrongRollbackReports() const;
   // As `synod topic recover --without` for every broker whose log the topic's recovery takes for lost, provided that
   // `expected` is true of all the partitions that wait for it.
@@ -47,7 +46,8 @@ class Restores {
   MemoryTree backup_;
   bool backup_used_ = false;
   int64_t days_ = 0;
-  size_t rollback_reports_ = 0;  // that the tree must have
+  int32_t installed_version_ = 0;  // of /cluster/id in the last tree that was put back
+  int64_t rolled_back_ms_ = 0;     // the date if that was a rollback
 };
 
 }  // namespace synod::sim
