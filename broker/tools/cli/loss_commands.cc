@@ -30,10 +30,9 @@ struct ListedLoss : cluster::Loss {
 };
 
 // An empty list must not be the answer to a wrong chroot.
-absl::StatusOr<std::vector<cluster::Loss>> ReadClusterLosses(Environment& env, client::BlockingClient* client) {
-  StoredClusterReader reader(client, env.settings.strength == client::ReadStrength::kLocal
-                                         ? client::ReadStrength::kLocal
-                                         : client::ReadStrength::kLinearizable);
+absl::StatusOr<std::vector<cluster::Loss>> ReadClusterLosses(Environment& env, client::BlockingClient* client,
+                                                             client::ReadStrength strength) {
+  StoredClusterReader reader(client, strength, [&env] { return env.interrupted(); });
   SYNOD_ASSIGN_OR_RETURN(std::vector<cluster::Loss> losses, reader.ReadLosses());
   if (!losses.empty() || !env.Chroot().empty()) return losses;
   SYNOD_ASSIGN_OR_RETURN(const StoredCluster stored, reader.ReadBrokers());
@@ -77,13 +76,19 @@ std::string LossText(const ListedLoss& loss) {
 int ListLosses(Environment& env) {
   client::BlockingClient* const client = env.Reader();
   if (client == nullptr) return kExitUsage;
-  const auto losses = ReadClusterLosses(env, client);
-  if (!losses.ok()) return env.Fail(losses.status());
   const Interrupts interrupts;
   const std::unique_ptr<InspectionClient> inspection = InspectionClient::Create(env, &interrupts);
   if (inspection == nullptr) return kExitUsage;
   const auto overview = inspection->AwaitOverview();
   if (interrupts.interrupted()) return env.Interrupted();
+  if (absl::IsUnavailable(overview.status())) return env.Fail(overview.status());
+  // `synod health` sends the operator here also while there is no quorum.
+  const bool stale = overview.ok() && !overview->quorum();
+  if (stale) env.Notice("there is no quorum, so the list may lack the latest losses");
+  const auto losses =
+      ReadClusterLosses(env, client, stale ? client::ReadStrength::kLocal : client::ReadStrength::kLinearizable);
+  if (interrupts.interrupted()) return env.Interrupted();
+  if (!losses.ok()) return env.Fail(losses.status());
   std::vector<ListedLoss> listed;
   for (const cluster::Loss& loss : *losses) listed.push_back({loss});
   if (overview.ok()) {
@@ -112,7 +117,7 @@ int AcknowledgeLosses(Environment& env, const AcknowledgeOptions& o) {
   if (o.ids.empty() && !o.all) return env.UsageError("loss acknowledge needs an ID from `synod loss list`, or --all");
   client::BlockingClient* const client = env.Session();
   if (client == nullptr) return kExitUsage;
-  auto losses = ReadClusterLosses(env, client);
+  auto losses = ReadClusterLosses(env, client, client::ReadStrength::kLinearizable);
   if (!losses.ok()) return env.Fail(losses.status());
   for (const std::string& id : o.ids) {
     if (std::ranges::count(*losses, id, &cluster::Loss::id) == 0)

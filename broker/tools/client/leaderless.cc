@@ -76,7 +76,7 @@ class LeaderRemedies {
     if (!cluster_.has_controller)
       return to_start_.empty() ? "No broker is the controller. If this lasts, check the ensemble and the logs." : "";
     if (!awaited_.empty()) {
-      return absl::StrCat(awaited_ == to_start_ ? if_gone : "If this lasts, ", "run `synod topic recover --without ",
+      return absl::StrCat(to_start_.empty() ? "If this lasts, " : if_gone, "run `synod topic recover --without ",
                           absl::StrJoin(awaited_, ","), dry_run);
     }
     if (!unexplained_topics_.empty() && !cluster_.knows_waits) return "`synod health` says what they wait for.";
@@ -109,7 +109,11 @@ class LeaderRemedies {
 }  // namespace
 
 bool LeaderlessPartition::HasRunningReplica(const std::set<int32_t>& online) const {
-  const auto runs = [&](int32_t id) { return online.contains(id) && std::ranges::count(unreadable, id) == 0; };
+  const auto runs = [&](int32_t id) {
+    const bool cannot_read =
+        std::ranges::count(unreadable, id) > 0 || (waits.contains(id) && waits.at(id) == "cannot read its log");
+    return online.contains(id) && !cannot_read;
+  };
   return std::ranges::any_of(replicas, runs) || std::ranges::any_of(in_sync, runs);
 }
 

@@ -52,7 +52,8 @@ TEST(HealthAdvice, AWaitThatEndsByItselfNeedsNoCommand) {
 TEST(HealthAdvice, WithoutARunningReplicaOneMustBeStarted) {
   EXPECT_THAT(WithoutLeader({4}, {3}, {{3, "is offline"}}).Assess().advice,
               AllOf(StartsWith("Start broker 3,"), HasSubstr("start brokers 1, 2 instead"), Not(HasSubstr("`synod"))));
-  ClusterHealth health = WithoutLeader({3}, {3}, {{3, "cannot read its log"}});
+  EXPECT_THAT(WithoutLeader({3}, {3}, {{3, "cannot read its log"}}).Assess().advice, Not(HasSubstr("`synod")));
+  ClusterHealth health = WithoutLeader({3}, {3}, {});
   health.leaderless.begin()->second.unreadable = {3};
   EXPECT_THAT(health.Assess().advice, AllOf(StartsWith("Start brokers 1, 2,"), Not(HasSubstr("`synod"))));
 }
