@@ -182,6 +182,10 @@ def a_killed_broker_shows_in_the_topic_and_the_overview(state):
     browser.back()
     browser.click("link", "Broker 2", within=("region", "Health"))
     see_column(browser, "Brokers", 1, ["offline"])
+    state.site.synod("create", "-p", "/synod/losses/<b>garbled", "{")
+    browser.click("link", "Overview")
+    see_column(browser, "Data losses", 0, ["<b>garbled"])
+    state.site.synod("loss", "acknowledge", "--all")
 
 
 @checked

@@ -249,7 +249,7 @@ def without_a_quorum_it_says_which_servers_to_start(ensemble):
 
 
 def the_advice_names_existing_pages(_):
-    sources = ("coordinator/server/inspect/health.cc", "broker/tools/client/cluster_health.cc")
+    sources = ("coordinator/server/inspect/health.cc", "broker/tools/client/cluster_health.cc", "broker/tools/client/leaderless.cc")
     links = re.findall(r"(docs/\w+\.md)(?:#([a-z-]+))?", "".join(Path(ROOT, path).read_text(encoding="utf-8") for path in sources))
     check(links, "the advice names no page")
     for page, anchor in links:

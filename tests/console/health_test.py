@@ -92,7 +92,17 @@ def refused_writes_are_critical(state):
     state.synod("topic", "create", "paired", "-r", 2, "--config", "min.insync.replicas=2")
     until(state.synod, "^Health: ok", "health")
     state.site.broker(2).stop()
-    start_as_advised(state.site, until(state.synod, "1 partition is below min.insync.replicas", "health", code=3))
+    text = until(state.synod, "1 partition is below min.insync.replicas", "health", code=3)
+    check("drain" not in text, f"two replicas do not fit on one broker: {text}")
+
+    # After a restart with a record that is not committed, the leader does not know its end offset.
+    leader = state.site.broker(1)
+    with contextlib.closing(kafka.KafkaProducer(bootstrap_servers=leader.address, acks=1, retries=100, api_version=(2, 1, 0))) as producer:
+        producer.send("paired", b"uncommitted").get(SECONDS)
+    leader.stop(signal.SIGTERM)
+    leader.start().wait_ready()
+    until(state.synod, r"(?s)\n +0 +1 +\S+ +1 +0 +-\n.*end offsets are unknown", "--timeout", "1s", "topic", "describe", "paired")
+    start_as_advised(state.site, text)
     until(state.synod, "^Health: ok", "health")
     cluster_id = state.synod("get", "/cluster/id").stdout.strip()
     state.synod("rm", "/cluster/id")
@@ -113,10 +123,13 @@ def brokers_are_named_while_all_are_down(state):
 
 
 def a_frozen_broker_is_a_warning(state):
+    state.synod("topic", "create", "single", "-p", 2, "-r", 1)
+    until(state.synod, r"(?m)( 0 +0\n.*){2}", "topic", "describe", "single")
     process = state.site.broker(2).process
     process.send_signal(signal.SIGSTOP)
     try:
         until(state.synod, f"no response from broker 2 .{state.site.broker(2).address}", "--timeout", "1s", "health", code=1)
+        until(state.synod, r"(?s) 2 +2 +2 +- +-\n.*a leader does not respond", "--timeout", "1s", "topic", "describe", "single")
     finally:
         process.send_signal(signal.SIGCONT)
     until(state.synod, "^Health: ok", "health")
@@ -151,6 +164,7 @@ def a_lost_broker_is_drained_and_retired_under_a_chroot(site):
     site.broker(3).stop()
     text = until(site.synod, "Under /kafka: 2 partitions are under-replicated, and broker 3 is offline", "health", code=1)
     check("Append /kafka to --servers" in text, text)
+    check("the chroot /kafka" in site.synod("loss", "list", code=1).stderr, "an empty list at the root would mislead")
     state.synod(*advised(text, "broker drain"))
     text = until(state.synod, "^Health: ok(.*\n)*.*Broker 3 is offline, without replicas", "health")
     until(state.synod, r"(?m)^ +3 +- .* stopped$", "broker", "list")
@@ -175,10 +189,61 @@ def the_broker_with_the_newest_records_is_the_one_to_start(site):
     until(state.synod, "without a leader", "health", code=3)
     first.start().wait_ready()
     last.start().wait_ready()
-    text = until(state.synod, r"without a leader\.\n.*#replacing-a-broker", "health", code=3)
-    check("none" in state.synod(*advised(text, "topic describe")).stdout, "the partition is not shown")
-    state.synod("topic", "alter", "paired", "--config", "unclean.leader.election.enable=true")
+    text = until(state.synod, f"paired-0 waits for broker {last.id}, which has lost its log", "health", code=3)
+    check("none" in state.synod("topic", "describe", "paired").stdout, "the partition is not shown")
+    eventually(lambda: state.api.get("/brokers")["health"]["advice"] in text, "the console gives the same advice", SECONDS)
+    for command in (advised(text, "topic recover"), ("topic", "elect", "paired", "--unclean")):
+        until(state.synod, f"paired/0 .* 0 +offsets from 0, as written to broker {last.id}", *command, "--dry-run")
+    until(state.synod, "without a leader", "health", code=3)
+    state.synod(*advised(text, "topic recover"))
     until(state.synod, "^Health: ok", "health")
+    equal({loss["acknowledged"] for loss in losses(state)}, {True}, "the operator has accepted the loss")
+
+
+def losses(state):
+    return [json.loads(line) for line in state.synod("loss", "list", "--json").stdout.splitlines()]
+
+
+def a_loss_is_a_warning_until_it_is_acknowledged(state):
+    """B32."""
+    state.synod("topic", "create", "paired", "-p", 1, "-r", 2, "--config", "unclean.leader.election.enable=true")
+    until(state.synod, "^Health: ok", "health")
+    first, last = map(state.site.broker, replicas(state, "paired")[0])
+    first.stop()
+    until(state.synod, r"\"not_in_sync\":1", "topic", "list", "--json")
+    state.synod("produce", "paired", "lost")
+    last.lose_disk()
+    until(state.synod, "No broker is online", "health", code=3)
+    for broker in (first, last):
+        broker.start().wait_ready()
+    warning = r"^Health: warning\n1 data loss is not acknowledged: unclean-election \(paired-0.* all replicas are in sync"
+    until(state.synod, warning, "health", code=1)
+
+    for host in state.site.hosts():
+        host.stop(signal.SIGTERM)
+    for host in reversed(state.site.hosts()):
+        host.start().wait_ready()
+    text = until(state.synod, warning, "health", code=1)
+    check(state.synod("top", "--once").stdout.startswith("1 data loss"), "the first line of top")
+    equal(json.loads(state.synod("health", "--json", code=1).stdout)["brokers"][0]["unacknowledged_losses"], 1)
+    (loss,) = losses(state)
+    check(f"{loss['id']}: unclean-election, NOT ACKNOWLEDGED" in state.synod(*advised(text, "loss list")).stdout, "the list")
+    shown = state.api.get("/brokers")
+    equal((shown["health"]["level"], [entry["id"] for entry in shown["losses"]]), ("warning", [loss["id"]]), "the console")
+    check("no loss typo" in state.synod("loss", "acknowledge", loss["id"], "typo", code=1).stderr, "an unknown id is refused")
+    equal(losses(state), [loss], "nothing was acknowledged")
+    state.synod("loss", "acknowledge", loss["id"])
+    until(state.synod, "^Health: ok", "health")
+    equal(losses(state), [{**loss, "acknowledged": True}])
+
+    state.synod("create", "/synod/losses/garbled", "{")
+    until(state.synod, "1 data loss is not acknowledged: unreadable", "health", code=1)
+    state.synod("loss", "acknowledge", "--all")
+    until(state.synod, "^Health: ok", "health")
+    state.synod("acl", "set", "/synod/losses", "world:anyone:ca")
+    until(state.synod, "list of data losses cannot be read", "health", code=1)
+    shown = state.api.get("/brokers")
+    equal((shown["health"]["level"], shown["losses"]), ("warning", None), "the console")
 
 
 def one_address_tells_about_all_servers(site):
@@ -197,6 +262,7 @@ def one_address_tells_about_all_servers(site):
     second.stop()
     third.stop()
     text = until(synod, "^Health: critical\nNo quorum", "health", code=3)
+    until(synod, "there is no quorum.*\n.*no loss is recorded", "loss", "list")
     until(synod, "(?s)Server 2 .*Server 3 .*no quorum: none of 3", "ensemble", "status", code=3)
     start_as_advised(site, text)
     until(synod, "^Health: ok", "health")
@@ -267,7 +333,7 @@ def lag_counts_what_can_still_be_read(state):
     state.site.broker(replicas(state, "t")[0][0]).stop()
     expect_lag(state, None, known=400, unknown_partitions=1)
     text = until(state.synod, "unknown lag.*\n.*at least 400 records behind", "group", "describe", "g")
-    start_as_advised(state.site, state.synod(*advised(text, "health"), code=3).stdout)
+    start_as_advised(state.site, until(state.synod, "without a leader", *advised(text, "health"), code=3))
     expect_lag(state, 400, deleted_unread=5)
 
 
@@ -299,7 +365,8 @@ if __name__ == "__main__":
     sys.exit(main(
         "console-health",
         *alone(cluster, a_dead_broker_is_named_until_it_is_started, brokers_are_named_while_all_are_down, a_frozen_broker_is_a_warning,
-               refused_writes_are_critical, maintenance_and_an_offline_directory_are_named, lag_counts_what_can_still_be_read),
+               refused_writes_are_critical, maintenance_and_an_offline_directory_are_named, lag_counts_what_can_still_be_read,
+               a_loss_is_a_warning_until_it_is_acknowledged),
         *alone(lambda site: site, a_lost_broker_is_drained_and_retired_under_a_chroot, one_address_tells_about_all_servers,
                the_broker_with_the_newest_records_is_the_one_to_start, connection_lists_have_grpc_clients_by_their_security,
                the_log_names_its_time_zone)))

@@ -80,6 +80,9 @@ def test_failover_and_return(sites):
     west.synod("link", "failover", "east", "--execute")
     west.produce("orders", ["west-1", "west-2", "west-3"])
     print(f"from the start of failover to an acknowledged record: {time.monotonic() - began:.1f} s")
+    accepted = west.synod("loss", "list")
+    assert "failover, acknowledged" in accepted
+    assert "orders-0 from offset 10" in accepted
 
     east.up()
     wait(lambda: west.faults("east") == {("orders", "stranded records")}, "C7: the records of the old site are reported")

@@ -104,6 +104,7 @@ def test_b30_an_undelete_waits_for_a_stopped_broker_unless_it_is_partial(site):
     wait(lambda: not site.synod("ls", "/synod/quarantine/3").strip(), "broker 3 reports the loss")
     synod(*quickly, "--partial")
     assert contents(site, "partial") == before, "with three replicas again"
+    assert "undelete --partial` ran although the brokers report 6 of the 9" in site.synod("loss", "list")
 
     site.kill_broker(3, "TERM")
     site.synod("topic", "delete", "partial")
@@ -144,6 +145,8 @@ def test_p2_p3_a_restore_to_a_time_has_the_offsets_settings_and_groups(site, tmp
     site.synod(*backup, "--topics", "other")
     site.synod(*restore, "ledger", "--keep-retention", "--execute")
     assert contents(site, "ledger") == after
+    restores = [loss for loss in map(json.loads, site.synod("--json", "loss", "list").splitlines()) if loss["kind"] == "restore"]
+    assert [(loss["acknowledged"], loss["partitions"][0]["topic"]) for loss in restores] == [(True, "ledger")], "a copy is no loss"
     assert described(site, "ledger")["settings"]["retention.ms"] == "123456789"
     site.produce("ledger", ["next"], "-p", "2")
     assert site.records("ledger")[2, 10][1] == "next"

@@ -59,10 +59,15 @@ def a_new_cluster_belongs_to_the_brokers_certificate(site):
         check("zookeeper." not in broker.wait_ready().log(), f"{broker.name} has no warning")
     use_cluster(stranger)
     run("synod", *owner, "broker", "drain", 2)
-    fails(1, "NoAuth", *stranger, "broker", "maintenance", 2)
+    for command in (("broker", "maintenance", 2), ("broker", "drain", 1), ("user", "quota", "bob", "--produce", "1M"),
+                    ("rm", "/synod/known_brokers/2")):
+        fails(1, "need the brokers' credentials or a super user's", *stranger, *command)
     run("synod", *owner, "broker", "maintenance", 2)
     run("synod", *owner, "user", "quota", "bob", "--produce", "1M")
     check_protected(owner, stranger, "x509:CN=broker:")
+    run("synod", *owner, "create", "-p", "/synod/losses/garbled", "{", "--acl", "auth::cdrwa,world:anyone:r")
+    fails(1, "need the brokers' credentials or a super user's", *stranger, "loss", "acknowledge", "garbled")
+    run("synod", *owner, "loss", "acknowledge", "garbled")
     fails(1, "NoAuth", *identity(host), "--servers", server.address, "rm", "-R", "-f", "/kafka")
     refuses_to_start(start(site, 3, {**settings, **ensemble_tls(authority, host.pkcs12())}), "belongs to x509:CN=broker")
     refuses_to_start(start(site, 4, {"zookeeper.set.acl": "true"}), "the broker needs an identity")
