@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/cluster/history_mark.h"
 #include "broker/cluster/link_rules.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/dispatch/unsupported.h"
@@ -81,9 +82,11 @@ void ProducerIds::TakeBlock() {
       }
       block.first = taken->last + 1;
     }
-    // Each block takes a zxid, so all blocks of a lost history lie below kBlock times the first zxid of this one (K13).
-    if (const std::optional<cluster::Value>& cluster_id = values->back())
-      block.first = std::max(block.first, kBlock * std::min(cluster_id->mzxid, INT64_MAX / kBlock / 2));
+    // Each block takes a zxid, so all blocks of a lost history lie below kBlock times the start of this one (K13).
+    if (const std::optional<cluster::Value>& cluster_id = values->back()) {
+      const int64_t start = cluster::HistoryName::Of(*cluster_id).start();
+      block.first = std::max(block.first, kBlock * std::min(start, INT64_MAX / kBlock / 2));
+    }
     std::vector<cluster::Write> writes;
     if (const int64_t lowest = cluster::FirstProducerId(parts_.image->expected_cluster_id()); block.first < lowest) {
       // An earlier release gave out the ids below this one, which `synod link promote` compares with copied ones (C5).
