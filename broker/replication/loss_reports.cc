@@ -66,7 +66,7 @@ void ReportShortLog(const Partition& partition, const cluster::LogPosition& know
   cluster::Loss loss =
       LossOfReplica(cluster::kShortLogLoss, partition, partition.log()->end_offset(), known.offset, known.epoch);
   loss.reason =
-      "the log ends below its stored high watermark, and no other replica supplied the missing records; check the "
+      "the log had lost its last committed records when it was opened, and no other replica supplied them; check the "
       "disk, and whether synod.log.sync is false";
   loss.acknowledged = ElectionAcceptedSince(partition, known.epoch);
   partition.directory()->losses()->Report(std::move(loss));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/log/shortage.h"
 #include "broker/replication/replica_directory.h"
@@ -129,9 +130,14 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   const int64_t high_watermark = std::max(mark.empty() ? 0 : mark.mapped(), closed.high_watermark);
   parts_.offline->OnOpened(name);
   if (directory->slow()) parts_.offline->ReportSoon();
+  const int64_t recovered_end = (*log)->end_offset();
   Partition* const partition = parts_.hosted->Add(std::make_shared<Partition>(
       parts_.surroundings, directory, name, *std::move(log), high_watermark, closed.reported));
-  parts_.losses->OnOpened(*partition, high_watermark);
+  // The partition may have removed a corrupt last batch (B33). All that the only in-sync replica had is committed.
+  const std::optional<cluster::PartitionState>& state = parts_.image->partition(name)->state;
+  const bool cut_alone = partition->log()->end_offset() < recovered_end && state.has_value() &&
+                         state->isr == std::vector{parts_.surroundings->options->id};
+  parts_.losses->OnOpened(*partition, std::max(high_watermark, cut_alone ? recovered_end : 0));
   return partition;
 }
 

@@ -173,6 +173,15 @@ TEST_F(LossTest, B32ASoleReplicaThatIsShorterThanItsHighWatermark) {
   EXPECT_EQ(Settled(), Lines{"short-log t-0 offsets 2 to 4"});
 }
 
+TEST_F(LossTest, B32ASoleReplicaWhoseLastBatchHasACorruptLeaderEpoch) {
+  Create({1}, /*stored=*/false);
+  Kill(1);
+  const std::string last = "/data/t-0/00000000000000000003.log";
+  brokers_.disk(1).FlipBit(last, brokers_.disk(1).Contents(last).size() / 2 + 14, 0);
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{"short-log t-0 offsets 4 to 4"});
+}
+
 TEST_F(LossTest, B32ASoleReplicaWhoseDirectoryIsGone) {
   Create({1});
   Kill(1);
