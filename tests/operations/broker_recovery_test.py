@@ -1,4 +1,4 @@
-"""K10 to K14: the ensemble goes back in time under real brokers, and no acknowledged record is lost."""
+"""K10 to K15: the ensemble goes back in time under real brokers, and no acknowledged record is lost."""
 import json
 import os
 import re
@@ -10,6 +10,7 @@ import sys
 from kafka import KafkaConsumer
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run
+from tests.operations.restoring import session
 
 
 class Cluster:
@@ -55,7 +56,8 @@ class Cluster:
 
     def metric(self, name):
         broker = next(broker for broker in self.site.brokers.values() if broker.running())
-        return float(re.search(rf"^{name} (\S+)$", broker.page("/metrics"), re.MULTILINE).group(1))
+        found = re.search(rf"^{name} (\S+)$", broker.page("/metrics") or "", re.MULTILINE)
+        return float(found.group(1)) if found else None  # it is starting
 
     def wait_recovered(self, topic, partitions, above=None):
         """Every partition has a leader in an epoch well above its own in `above`. Returns the epochs."""
@@ -77,6 +79,25 @@ class Cluster:
         self.server.lose_disk()
         run("synod-coordinator", "--restore", backup, "--fence-wait", 0, self.server.config)
         self.server.start().wait_ready()
+
+    def snapshot(self):
+        """As a snapshot of the coordinator's machine: it has the brokers' sessions."""
+        path = os.path.join(self.site.path, "machine-snapshot")
+        self.server.stop()
+        shutil.copytree(self.server.data, path)
+        self.server.start().wait_ready()
+        return path
+
+    def roll_back(self, snapshot):
+        self.server.stop()
+        shutil.rmtree(self.server.data)
+        shutil.copytree(snapshot, self.server.data)
+        self.server.start().wait_ready()
+
+    def rollbacks(self):
+        with session(self.server) as client:
+            names = client.get_children("/synod/losses") if client.exists("/synod/losses") else []
+        return [name for name in names if self.znode(f"/synod/losses/{name}")["kind"] == "metadata-rollback"]
 
 
 def read(consumer, expected):
@@ -127,6 +148,7 @@ def an_old_backup_is_restored_twice_under_running_brokers(site):
     consumer.close()
     equal(cluster.znode("/config/topics/orders")["config"]["retention.ms"], "7200000", "retention")
     check(int(cluster.znode("/latest_producer_id_block")["block_start"]) > 10**17, "producer ids jumped")
+    equal(cluster.rollbacks(), [], "a restore is not reported as a rollback")
 
     eventually(lambda: [topic["topic"] for topic in sorted(cluster.lines("topic", "quarantine"), key=lambda topic: topic["topic"])]
                == ["newer", "reborn"], "the newer topics are in quarantine", DEADLINE_SECONDS)
@@ -135,6 +157,67 @@ def an_old_backup_is_restored_twice_under_running_brokers(site):
         site.synod("topic", "adopt", topic)
         cluster.produce(topic, 0)
         cluster.verify(topic)
+
+
+def the_coordinator_is_put_back_to_a_snapshot_of_its_machine(site):
+    cluster = Cluster(site)
+    brokers = list(site.brokers.values())
+    site.synod("topic", "create", "orders", "-p", 1, "-r", 3)
+    cluster.produce("orders", 0)
+    snapshot = cluster.snapshot()
+    for broker in brokers:  # a new process takes a new block of producer ids, and leader epochs rise
+        broker.stop(signal.SIGTERM)
+        broker.start().wait_ready()
+    cluster.produce("orders", 0, 0, 0, 0)
+    site.synod("topic", "create", "newer", "-p", 1, "-r", 2)
+    cluster.produce("newer", 0)
+    equal(cluster.rollbacks(), [], "restarts are not reported as rollbacks")
+
+    def roll_back_and_pass_the_lost_zxid():
+        with session(cluster.server) as client:
+            lost = client.set("/", b"").mzxid
+        cluster.roll_back(snapshot)
+        with session(cluster.server) as client:
+            while client.set("/", b"").mzxid < lost + 50:
+                pass
+
+    def check_new_history(epochs, rollbacks):
+        for broker in brokers:
+            broker.wait_ready()
+        cluster.produce("orders", 0, 0, 0, 0)
+        cluster.verify("orders")
+        eventually(lambda: len(cluster.rollbacks()) == rollbacks, "each rollback is reported once", DEADLINE_SECONDS)
+        with session(cluster.server) as client:
+            equal(client.exists("/cluster/id").version, 1, "new histories")
+        check("Health: ok" not in site.synod("health", code=None).stdout, "health shows the loss")
+        return cluster.wait_recovered("orders", 1, epochs)
+
+    # The brokers have crashed, and return one after another.
+    for broker in brokers:
+        broker.stop()
+    roll_back_and_pass_the_lost_zxid()
+    for broker in brokers:
+        broker.start().wait_ready()
+    epochs = check_new_history(None, 1)
+
+    # They keep running, and the ensemble does not serve clients that have seen a higher zxid.
+    cluster.roll_back(snapshot)
+    cluster.wait_recovered("orders", 1, epochs)
+    epochs = check_new_history(epochs, 2)
+
+    # They keep running, and the ensemble serves them.
+    for broker in brokers:
+        broker.process.send_signal(signal.SIGSTOP)
+    roll_back_and_pass_the_lost_zxid()
+    for broker in brokers:
+        broker.process.send_signal(signal.SIGCONT)
+    cluster.wait_recovered("orders", 1, epochs)
+    check_new_history(epochs, 3)
+
+    eventually(lambda: cluster.lines("topic", "quarantine"), "the newer topic is in quarantine", DEADLINE_SECONDS)
+    site.synod("topic", "adopt", "newer")
+    cluster.produce("newer", 0)
+    cluster.verify("newer")
 
 
 def lose_history_of_a_failover(cluster):
@@ -245,4 +328,5 @@ if __name__ == "__main__":
     sys.exit(main("broker_recovery", [
         an_old_backup_is_restored_twice_under_running_brokers, a_partition_waits_for_its_last_leader_across_a_controller_failure,
         a_broker_that_was_left_out_quarantines_its_log, a_wiped_last_leader_keeps_the_partition_offline,
-        an_import_is_recovered_by_brokers_that_have_no_journal, a_state_znode_that_was_set_back_by_hand_is_recovered]))
+        an_import_is_recovered_by_brokers_that_have_no_journal, a_state_znode_that_was_set_back_by_hand_is_recovered,
+        the_coordinator_is_put_back_to_a_snapshot_of_its_machine]))
