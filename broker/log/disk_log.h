@@ -52,6 +52,7 @@ class DiskLog final : public PartitionLog {
   void FinishSharedSync(const SyncPoint& point) override { syncer_.OnSynced(point); }
   bool checkpoint_due() const override { return syncer_.CheckpointIsDue(); }
   int64_t synced_offset() const override { return syncer_.synced_offset(); }
+  int64_t synced_start_offset() const override { return syncer_.synced_start_offset(); }
   void WantCheckpoint() override { syncer_.WantCheckpoint(); }
   bool RequireDurableDirectory() override { return syncer_.RequireDurableDirectory(); }
 

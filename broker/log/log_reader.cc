@@ -19,6 +19,11 @@ namespace {
 // Batches that are smaller on average are copied: that is cheaper than a system call for each header.
 constexpr size_t kInPlaceBatchBytesMin = 4 << 10;
 
+// Whether `after`, the bytes behind a batch, show that its length is right.
+bool ConfirmsLength(const BatchHeader& batch, std::string_view after) {
+  return after.size() >= kBatchHeaderBytes && BatchHeader::Decode(after).base_offset == batch.next_offset();
+}
+
 }  // namespace
 
 absl::StatusOr<LogReader::Place> LogReader::FindPlace(size_t i, int64_t offset, MissingBytes* missing) {
@@ -32,10 +37,16 @@ absl::StatusOr<LogReader::Place> LogReader::FindPlace(size_t i, int64_t offset, 
   SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, segments_.Open(i));
   LoopRead reads(std::move(file), missing);
   BatchScanner scanner(&reads, place.position, segment.bytes, BatchScanner::Depth::kHeaders);
+  Place previous = place;
   while (scanner.Next() && scanner.header().last_offset() < offset && segments_.Follows(scanner.header(), place.offset))
-    place = {i, scanner.next_position(), scanner.header().next_offset()};
+    previous = std::exchange(place, {i, scanner.next_position(), scanner.header().next_offset()});
   if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
-  return place;
+  if (!segments_.state().gaps || scanner.header().base_offset == place.offset) return place;
+  // A corrupt length that leads to a later batch looks like a gap.
+  BatchScanner whole(&reads, previous.position, place.position, BatchScanner::Depth::kWhole);
+  if (whole.Next() || whole.status().ok()) return place;
+  if (absl::IsDataLoss(whole.status())) return previous;
+  return whole.status();
 }
 
 absl::StatusOr<LogReader::Place> LogReader::FindPlacePastDamage(size_t i, int64_t offset) {
@@ -69,7 +80,11 @@ LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, i
       break;
     }
     if (batch.size_bytes() > rest.size() || batch.last_offset() >= limit_offset) break;
-    if (!segments_.IsTrusted(place.segment, batch) && !ChecksumMatches(rest.substr(0, batch.size_bytes()))) {
+    const bool delimited = batch.size_bytes() == left - run.bytes
+                               ? batch.next_offset() == segments_.EndOf(place.segment)
+                               : ConfirmsLength(batch, rest.substr(batch.size_bytes()));
+    const bool trusted = delimited && segments_.IsTrusted(place.segment, batch);
+    if (!trusted && !ChecksumMatches(rest.substr(0, batch.size_bytes()))) {
       run.damaged = true;
       break;
     }
@@ -203,7 +218,8 @@ std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, sto
   const uint64_t left = segments_[place.segment].bytes - place.position;
   Run run;
   run.next_offset = place.offset;
-  for (size_t batches = 0; run.next_offset < limit_offset && run.bytes < max_bytes; ++batches) {
+  // The length of the last batch is confirmed by the next header, or by the end of the segment.
+  for (size_t batches = 0; run.bytes < left || run.next_offset != segments_.EndOf(place.segment); ++batches) {
     if (batches * kInPlaceBatchBytesMin > run.bytes + kInPlaceBytesMin / 2) return std::nullopt;
     std::array<char, kBatchHeaderBytes> header{};
     const absl::StatusOr<size_t> got = file->ReadFromMemory(place.position + run.bytes, header.size(), header.data());

@@ -32,9 +32,13 @@ LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64
   // Recovery found records after the checkpoint.
   if (state.end_offset != std::max<int64_t>(checkpoint_offset, 0)) OnChanged();
   if (checkpoint_offset < 0) {
+    if (state.start_offset > 0) OnChanged();
     checkpoint_wanted_ = !CheckpointIsCurrent();
     return;
   }
+  // After a crash, the checkpoint may have its name in the page cache only.
+  checkpoint_.start_offset = state.start_offset;
+  if (clean) synced_start_ = state.start_offset;
   const ptrdiff_t tail = state.SegmentOf(checkpoint_offset - 1);
   if (tail >= 0) checkpoint_.tail = state.segments[static_cast<size_t>(tail)].base_offset;
   // A compacted segment gets its name after the checkpoint that lists it.
@@ -85,6 +89,7 @@ void LogSyncer::OnFlushed(const PartitionLog::SyncPoint& point) {
 
 std::optional<uint64_t> LogSyncer::shareable_bytes() const {
   if (directory_required_ || (checkpoint_required_ && CheckpointIsDue())) return std::nullopt;
+  if (StartAwaitsName() || GapAwaitsCheckpoint()) return std::nullopt;
   const PartitionLog::SyncPoint end = End();
   if (end.offset == synced_.offset) return 0;
   if (synced_.segment < 0 || synced_.segment != end.segment) return std::nullopt;
@@ -109,7 +114,8 @@ void LogSyncer::UnloadIndexIfIdle() {
 }
 
 LogSyncer::Checkpoint LogSyncer::CheckpointOf(const LogState& state) const {
-  return {state.end_offset, state.segments.empty() ? -1 : state.segments.back().base_offset, version_};
+  return {state.end_offset, state.segments.empty() ? -1 : state.segments.back().base_offset, version_,
+          state.start_offset};
 }
 
 void LogSyncer::SetCheckpoint(const Checkpoint& checkpoint) {
@@ -120,8 +126,14 @@ void LogSyncer::SetCheckpoint(const Checkpoint& checkpoint) {
     directory_->file_system()->Remove(path).IgnoreError();
 }
 
+bool LogSyncer::GapAwaitsCheckpoint() const {
+  const LogState& state = segments_->state();
+  return state.gap_end > 0 && checkpoint_.end_offset <= state.gap_end && state.gap_end < state.end_offset;
+}
+
 bool LogSyncer::CheckpointIsDue() const {
-  return bytes_since_checkpoint_ >= kCheckpointBytes || (checkpoint_wanted_ && !CheckpointIsCurrent());
+  return bytes_since_checkpoint_ >= kCheckpointBytes || GapAwaitsCheckpoint() ||
+         (checkpoint_wanted_ && !CheckpointIsCurrent());
 }
 
 void LogSyncer::CollectFiles(PartitionLog::SyncWork* work) const {
@@ -165,7 +177,10 @@ absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
   if (!Verify().ok()) return work;
   work.end = End();
   CollectFiles(&work);
-  if (work.empty() && !CheckpointIsDue() && !directory_required_) return work;
+  syncing_start_ = checkpoint_.start_offset;
+  if (work.empty() && !CheckpointIsDue() && !directory_required_ && !StartAwaitsName()) return work;
+  // For a gap, the name of checkpoint.new must be durable with the batches.
+  if (StartAwaitsName() || GapAwaitsCheckpoint()) directory_->MarkNamesUnsynced();
   SYNOD_RETURN_IF_ERROR(CollectNames(&work));
   if (CheckpointIsDue()) {
     // Records do not wait for a checkpoint that does not fit: it stays due.
@@ -180,7 +195,10 @@ absl::Status LogSyncer::FinishSync(const PartitionLog::SyncWork& work) {
   const bool checkpoint = std::exchange(checkpoint_pending_, false) && work.checkpoint;
   if (work.end.cut != synced_.cut) return absl::OkStatus();
   OnFlushed(work.end);
-  if (!work.directories.empty()) OnDirectorySynced();
+  if (!work.directories.empty()) {
+    OnDirectorySynced();
+    synced_start_ = std::max(synced_start_, syncing_start_);
+  }
   if (!checkpoint) return absl::OkStatus();
   const WriteBehind write_behind(directory_->files()->guard());
   // If a crash loses the rename, the previous checkpoint is still valid.
@@ -236,6 +254,7 @@ absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
   }
   SYNOD_RETURN_IF_ERROR(status);
   SetCheckpoint(CheckpointOf(state));
+  synced_start_ = syncing_start_ = state.start_offset;
   checkpoint_wanted_ = checkpoint_required_ = false;
   bytes_since_checkpoint_ = 0;
   return absl::OkStatus();
@@ -246,7 +265,7 @@ absl::Status LogSyncer::Close() {
   if (flushed_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
     SYNOD_RETURN_IF_ERROR(SyncNow());
   }
-  return CheckpointIsCurrent() ? absl::OkStatus() : WriteCheckpoint();
+  return CheckpointIsCurrent() && !StartAwaitsName() ? absl::OkStatus() : WriteCheckpoint();
 }
 
 }  // namespace synod::broker::log

@@ -1,6 +1,7 @@
 // Makes one partition's log durable: collects what a sync must cover, and writes the checkpoint.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -29,6 +30,7 @@ class LogSyncer {
   LogSyncer(const LogSyncer&) = delete;
 
   int64_t synced_offset() const { return synced_.offset; }
+  int64_t synced_start_offset() const { return std::min(synced_start_, segments_->state().start_offset); }
   // The end of the log when the checkpoint on the disk was written; -1 without a checkpoint.
   int64_t checkpoint_offset() const { return checkpoint_.end_offset; }
   // The base offset of that checkpoint's last segment; -1 if it has none.
@@ -77,11 +79,16 @@ class LogSyncer {
     int64_t end_offset = -1;
     int64_t tail = -1;
     uint64_t version = 0;
+    int64_t start_offset = 0;
   };
 
   Checkpoint CheckpointOf(const LogState& state) const;
   void SetCheckpoint(const Checkpoint& checkpoint);
   bool CheckpointIsCurrent() const { return checkpoint_.version == version_; }
+  // The checkpoint has a new start offset, and a power failure may undo its rename.
+  bool StartAwaitsName() const { return synced_start_ < checkpoint_.start_offset; }
+  // Recovery accepts a gap before the last batch only if a checkpoint confirms it (B33).
+  bool GapAwaitsCheckpoint() const;
   PartitionLog::SyncPoint End() const;
   void OnDirectorySynced() {
     directory_durable_ = true;
@@ -101,6 +108,8 @@ class LogSyncer {
   Checkpoint checkpoint_;                   // on the disk
   Checkpoint pending_;                      // in checkpoint.new, while checkpoint_pending_
   std::vector<std::string> unused_blocks_;  // files of the aborted index that the newest checkpoint does not name
+  int64_t synced_start_ = 0;
+  int64_t syncing_start_ = 0;  // the sync in flight makes it durable
   bool checkpoint_pending_ = false;
   bool checkpoint_wanted_ = false;
   bool checkpoint_required_ = false;

@@ -125,8 +125,8 @@ class PartitionLog {
   virtual absl::Status TruncateTo(int64_t offset) = 0;
   // All data goes; the log begins anew at `offset`.
   virtual absl::Status StartAnewAt(int64_t offset) = 0;
-  // Records below `offset` are not served any more (DeleteRecords, or the leader's start moved). A crash soon
-  // after may bring them back.
+  // Records below `offset` are not served any more (DeleteRecords, or the leader's start moved). A crash may
+  // bring them back until synced_start_offset() has followed.
   virtual absl::Status RaiseStart(int64_t offset) = 0;
 
   // ---- syncing (GroupCommit calls these) ----
@@ -160,6 +160,8 @@ class PartitionLog {
   virtual bool checkpoint_due() const = 0;
   // Everything below is on the disk. What this replica may say it has (B6).
   virtual int64_t synced_offset() const = 0;
+  // No crash brings back a record below it (B34). It reaches start_offset() after two syncs, if the disk has room.
+  virtual int64_t synced_start_offset() const = 0;
   // The next sync also writes the checkpoint that makes the next Open quick, if the one on the disk is old. For many
   // logs at once, before a stop: ask each, SyncQueue::Sync each, then CloseCleanly has nothing left to do.
   virtual void WantCheckpoint() = 0;

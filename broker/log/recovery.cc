@@ -12,6 +12,7 @@
 #include "broker/log/batch_scanner.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
+#include "broker/log/tail_check.h"
 #include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
@@ -54,6 +55,7 @@ class Recovery {
     SYNOD_RETURN_IF_ERROR(LoadCheckpoint());
     out_.state.topic_id = topic_id_;
     SYNOD_ASSIGN_OR_RETURN(names_, file_system_->List(path_));
+    SYNOD_ASSIGN_OR_RETURN(confirmed_end_, ConfirmedEnd(file_system_, path_, names_, out_.checkpoint_offset));
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
     const std::vector<Damage> known_damage = out_.state.damage;
     SYNOD_RETURN_IF_ERROR(SortNames());
@@ -75,7 +77,8 @@ class Recovery {
     SYNOD_RETURN_IF_ERROR(TakeTail());
     if (!indexed) SYNOD_RETURN_IF_ERROR(RebuildAbortedIndex(file_system_, path_, &out_.state));
     SYNOD_RETURN_IF_ERROR(DropRest());
-    if (out_.state.damage != known_damage || !indexed) SYNOD_RETURN_IF_ERROR(KeepDamage());
+    const bool new_gap = out_.state.gap_end > std::max<int64_t>(out_.checkpoint_offset - 1, 0);
+    if (out_.state.damage != known_damage || !indexed || new_gap) SYNOD_RETURN_IF_ERROR(KeepDamage());
     return std::move(out_);
   }
 
@@ -167,6 +170,7 @@ class Recovery {
   // Finds the segments; what an earlier process was about to remove, or had not finished, goes.
   absl::Status SortNames() {
     for (const std::string& name : names_) {
+      if (name == kNewCheckpointName && confirmed_end_ > out_.checkpoint_offset) continue;  // for the next start too
       if (EndsWith(name, kDeletedSuffix) || EndsWith(name, kCleanedSuffix) || EndsWith(name, ".new")) {
         SYNOD_RETURN_IF_ERROR(file_system_->Remove(PathOf(name)));
       }
@@ -203,7 +207,7 @@ class Recovery {
   }
 
   // Until the data are there again every start must know that they are missing: whoever forgot could lead, and cut the
-  // last good copy.
+  // last good copy. A gap that was accepted is stored in the same way.
   absl::Status KeepDamage() {
     LogState& state = out_.state;
     for (size_t i = state.segments.size(); i > 0 && state.EndOf(i - 1) > out_.synced_offset; --i) {
@@ -346,14 +350,18 @@ class Recovery {
     file->DropCache();
     BatchScanner scanner(file.get(), from, bytes, BatchScanner::Depth::kWhole);
     uint64_t good = from;
+    const int64_t next_segment = next_ < bases_.size() ? bases_[next_] : -1;
     while (scanner.Next() && Continues(scanner.header())) {
+      SYNOD_ASSIGN_OR_RETURN(const bool confirmed,
+                             IsConfirmed(state, scanner, {file.get(), bytes, next_segment, confirmed_end_}));
+      if (!confirmed) break;
       state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes, scanner.batch());
       good = scanner.next_position();
     }
     if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
     if (good == bytes) return absl::OkStatus();
-    SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes had not been synced", path_,
-              state.end_offset, bytes - good);
+    SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes had not been synced, or are corrupt",
+              path_, state.end_offset, bytes - good);
     cut_ = true;
     SYNOD_RETURN_IF_ERROR(file->Truncate(good));
     return AsFatal(file->Sync());
@@ -427,6 +435,7 @@ class Recovery {
   std::vector<int64_t> bases_;  // of the segments found, in order
   size_t next_ = 0;             // of `bases_`, not yet taken
   std::vector<Segment> known_;  // by the checkpoint
+  int64_t confirmed_end_ = -1;  // see ConfirmedEnd
   bool cut_ = false;            // the end has been found
   bool removed_ = false;        // a segment, and no sync of the directory since
   Recovered out_;
@@ -449,10 +458,13 @@ absl::Status Describe(storage::File* file, uint64_t file_bytes, int64_t index_in
   fresh.largest_timestamp = fresh.largest_timestamp_offset = -1;
   state.end_offset = segment->base_offset;
   BatchScanner scanner(file, 0, file_bytes, BatchScanner::Depth::kHeaders);
-  while (scanner.Next()) {
+  for (uint64_t previous = 0; scanner.Next(); previous = scanner.position()) {
     BatchHeader batch = scanner.header();
     batch.producer_id = -1;
+    const bool overlaps = batch.base_offset < state.end_offset;
     state.Add(batch, segment->created_ms, index_interval_bytes);
+    // Either base offset may be the corrupt one, and a read trusts the index.
+    if (overlaps) state.index.CutAt(static_cast<uint32_t>(previous));
   }
   if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
   *segment = fresh;

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/log/compression/compression.h"
 #include "coordinator/base/status_macros.h"
 
@@ -87,11 +88,21 @@ absl::StatusOr<TimeMatch> TimeLookup::FindTimeIn(size_t i, uint64_t position, in
     if (batch.first == batch.second) return TimeMatch{};
     BatchScanner whole(&reads, batch.first, batch.second, BatchScanner::Depth::kWhole);
     if (!whole.Next()) return whole.status();
+    // The answer has the batch's base offset and leader epoch, which no checksum covers (B33).
+    const BatchHeader& found = whole.header();
+    BatchScanner after(&reads, batch.second, segment.bytes, BatchScanner::Depth::kHeaders);
+    const bool has_next = after.Next();
+    if (!after.status().ok() && !absl::IsDataLoss(after.status())) return after.status();
+    const int64_t next = has_next ? after.header().base_offset : segments_.EndOf(i);
+    const bool fits = segments_.state().gaps ? found.next_offset() <= next : found.next_offset() == next;
+    if (!segments_.IsPlausible(i, found) || (!fits && after.status().ok()))
+      return absl::DataLossError(absl::StrCat(segment.LogName(), ": the batch at byte ", batch.first, " is corrupt"));
     return FindInBatch(whole, timestamp, limit_offset);
   };
   Range untimed;  // the last batch without max_timestamp that begins too early: its later records may match
-  while (headers.Next() && headers.header().base_offset < limit_offset) {
+  while (headers.Next()) {
     const BatchHeader& batch = headers.header();
+    if (batch.base_offset >= limit_offset && segments_.IsPlausible(i, batch)) break;
     const Range range(headers.position(), headers.next_position());
     if (batch.last_offset() < segments_.state().start_offset || KnownTime(batch) < 0) continue;
     if (KnownTime(batch) < timestamp) {

@@ -23,6 +23,7 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
       reported_(reported.value_or(high_watermark_ > 0)),
       damage_(std::make_unique<LogDamage>(this, surroundings)) {
+  CutUnknownEpoch();
   log_->SettleMarkers(high_watermark_);
 }
 
@@ -30,6 +31,7 @@ Partition::~Partition() { Retire(); }
 
 void Partition::Retire() {
   if (std::exchange(retired_, true)) return;
+  scope_.Cancel();
   tail_copy_.reset();
   Rest();
   Notify(PartitionObserver::Change::kGone);
@@ -85,10 +87,6 @@ void Partition::LogInSyncChange(const std::vector<BrokerId>& before) {
   for (const BrokerId id : after) {
     if (!Contains(before, id)) LogInfo(absl::StrCat("ISR expanded (replica ", id.value(), " caught up)"), sets);
   }
-}
-
-void Partition::Sync(absl::AnyInvocable<void()> done) {
-  if (Intact()) directory_->syncs()->Sync(log_.get(), std::move(done));
 }
 
 // ---- invariants ----
@@ -201,6 +199,7 @@ void Partition::Follow(const cluster::PartitionState& state) {
   epoch_ = state.leader_epoch;
   leader_high_watermark_ = 0;
   StopLeading();
+  SyncStart();
   Notify(PartitionObserver::Change::kRole);
 }
 
@@ -286,12 +285,13 @@ ErrorCode Partition::DeleteBelow(int64_t offset) {
   if (!Intact()) return ErrorCode::kKafkaStorageError;
   if (linked()) return ErrorCode::kPolicyViolation;
   if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
-  if (offset <= log_->start_offset()) return ErrorCode::kNone;
+  if (offset <= log_->start_offset()) return SyncStart(), ErrorCode::kNone;
   if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {
     FatalUnlessShortage(std::move(status));
     return ErrorCode::kKafkaStorageError;
   }
   LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
+  SyncStart();
   Notify(PartitionObserver::Change::kStart);
   return ErrorCode::kNone;
 }
@@ -304,7 +304,7 @@ Partition::Wait Partition::WhenDeletedEverywhere(int64_t offset, absl::AnyInvoca
 }
 
 int64_t Partition::low_watermark() const {
-  return leadership_.has_value() ? leadership_->low_watermark(log_->start_offset()) : -1;
+  return leadership_.has_value() ? leadership_->low_watermark(log_->synced_start_offset()) : -1;
 }
 
 void Partition::Retain() {
@@ -320,8 +320,7 @@ void Partition::Retain() {
   }
   if (log_->start_offset() != start) {
     Notify(PartitionObserver::Change::kStart);
-    // Otherwise the leader would go on sending consumers here for the deleted records.
-    if (role_ == Role::kFollower && surroundings_->options->rack_aware_fetch) surroundings_->on_moved(this);
+    SyncStart();
   }
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();
@@ -403,6 +402,10 @@ void Partition::Notify(PartitionObserver::Change change) {
 void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
                                   bool serves_consumers) {
   if (!leadership_.has_value()) return;
+  // One that could be elected with deleted records must not join. It fetches again when it has stored the start (B34).
+  if (log_start_offset >= 0 && log_start_offset < log_->start_offset() && offset >= high_watermark_ &&
+      !leadership_->InMaximalSet(follower))
+    return;
   const bool lost_some = offset < high_watermark_;
   leadership_->OnFetched(follower, czxid, offset, log_start_offset, log_->end_offset(),
                          surroundings_->clock->Monotonic());

@@ -27,6 +27,7 @@
 #include "broker/replication/directories/log_directory.h"
 #include "broker/replication/leadership.h"
 #include "coordinator/base/clock.h"
+#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -162,7 +163,7 @@ class Partition {
   void Forget(Wait wait) { waits_.erase(wait); }
   // Records below `offset` go, here and then on the followers. kOffsetOutOfRange: beyond the high watermark.
   ErrorCode DeleteBelow(int64_t offset);
-  // As WhenReplicated: kNone when no registered replica begins below `offset` any more.
+  // As WhenReplicated: kNone when every replica that is registered, or could be elected, has stored that start (B34).
   Wait WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
   int64_t low_watermark() const;
 
@@ -209,6 +210,8 @@ class Partition {
   // ---- anybody ----
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
   void Sync(absl::AnyInvocable<void()> done);
+  // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33).
+  void CheckpointIfDue();
   // Removes what is past retention, and makes the next start quick if the log has grown.
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
@@ -241,6 +244,13 @@ class Partition {
   void LogInSyncChange(const std::vector<BrokerId>& before);
   void OnAppended() { needs_sync_ = surroundings_->options->sync_before_ack || !directory_->Flush(); }
   void OnSynced();
+  // Makes the start offset durable, and tells whoever waits for that.
+  void SyncStart();
+  // The journal has yet to sync the leader epoch of the last batch, which the next start would take for corrupt.
+  bool AwaitsJournal() const;
+  void SyncAfterJournal();
+  // After recovery: removes a last batch whose leader epoch this broker has never seen (B33).
+  void CutUnknownEpoch();
   void MaybeWantChange();
   // After a shortage the log is intact, and whoever asked tries again (B12).
   void FatalUnlessShortage(absl::Status status);
@@ -284,7 +294,9 @@ class Partition {
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;
   std::vector<PartitionObserver*> observers_;
+  std::vector<absl::AnyInvocable<void()>> held_syncs_;  // while AwaitsJournal()
   int64_t checkpointed_end_ = -1;
+  std::pair<LeaderEpoch, LeaderEpoch> checkpointed_epochs_{kNoEpoch, kNoEpoch};  // epoch_, and that of the last batch
   uint64_t rewrites_ = 0;
   bool compaction_held_ = false;
   bool compacting_ = false;
@@ -292,6 +304,7 @@ class Partition {
   bool retired_ = false;
   bool log_dead_ = false;  // a disk error may have left it halfway through a change
   absl::Status broken_;
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

@@ -50,7 +50,7 @@ protocol::FetchRequest::Topics::Partitions Partition::NextFetch() const {
   protocol::FetchRequest::Topics::Partitions next;
   next.partition = name_.partition;
   next.current_leader_epoch = epoch_.value();
-  next.log_start_offset = log_->start_offset();
+  next.log_start_offset = log_->synced_start_offset();
   if (const int64_t damaged = damage_->from(); damaged >= 0) {
     // It is not cut yet, because what stands behind the damage may be the last copy. The leader hears how little is
     // sound here, and takes this replica out of the in-sync set.
@@ -86,10 +86,10 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     if (taken == Taken::kRefused) return taken;
   }
   const int64_t start = std::min(answer.log_start_offset, log_->end_offset());
-  if (start > log_->start_offset()) {
+  const bool starts_later = start > log_->start_offset();
+  if (starts_later) {
     if (absl::Status status = log_->RaiseStart(start); !status.ok())
       return FatalUnlessShortage(status), Taken::kRefused;
-    if (taken == Taken::kNothing) taken = Taken::kMoved;
   }
   // Whatever the leader says, it stays within this log.
   const int64_t high_watermark =
@@ -97,6 +97,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   if (!Intact(high_watermark)) return Taken::kRefused;
   high_watermark_ = high_watermark;
   log_->SettleMarkers(high_watermark_);
+  if (starts_later) SyncStart();
   agreed_in_ = epoch_;
   Notify(PartitionObserver::Change::kHighWatermark);
   return taken;

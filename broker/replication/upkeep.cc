@@ -76,6 +76,7 @@ void Upkeep::CheckDisk() {
     // Writes the checkpoints that did not fit.
     parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Sync(nullptr); });
   }
+  parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->CheckpointIfDue(); });
   parts_.on_disk_checked();
 }
 

@@ -16,6 +16,7 @@
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/log/wal/wal_format.h"
+#include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -35,12 +36,24 @@ absl::StatusOr<std::vector<uint64_t>> ListWalFiles(storage::FileSystem* files, c
   return ids;
 }
 
+// A batch's checksum covers neither its base offset nor its leader epoch, but that of a frame does (B33).
+void CopyUncheckedFields(std::string_view logged, std::string* stored) {
+  for (size_t at = 0; at + kBatchHeaderBytes <= stored->size();) {
+    const BatchHeader batch = BatchHeader::Decode(logged.substr(at));
+    const auto header =
+        StampedHeader(std::string_view(*stored).substr(at), batch.base_offset, LeaderEpoch(batch.leader_epoch));
+    stored->replace(at, header.size(), header.data(), header.size());
+    at += batch.size_bytes();
+  }
+}
+
 // Whether writing `bytes` would change an intact batch. That takes a lost release, or files that were exchanged by
 // hand. What a power failure has lost usually reads as zeros, so the segment is seldom scanned.
 absl::StatusOr<bool> ContradictsSegment(storage::File* file, uint64_t size, uint64_t position, std::string_view bytes) {
   std::string stored(std::min<uint64_t>(bytes.size(), size - position), '\0');
   SYNOD_RETURN_IF_ERROR(AsReadError(file->Read(position, stored.size(), stored.data()).status()));
   if (bytes.starts_with(stored)) return false;
+  CopyUncheckedFields(bytes, &stored);
   const auto other = std::mismatch(stored.begin(), stored.end(), bytes.begin(),
                                    [](char found, char logged) { return found == logged || found == '\0'; });
   if (other.first == stored.end()) return false;

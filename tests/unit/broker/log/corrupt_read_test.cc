@@ -143,5 +143,65 @@ TEST(CorruptRead, B27CorruptionBelowTheStartOffsetIsNoDamage) {
   EXPECT_EQ(segment.log().damaged_from(), -1);
 }
 
+constexpr char kFlippedSegment[] = "/logs/t-0/00000000000000000000.log";
+
+TEST(CorruptRead, B33RecoveryKeepsRealGapsWhoseCheckpointLostItsName) {
+  LogHarness h;
+  h.Open();
+  for (const int64_t base : {0, 5, 9}) {
+    ASSERT_TRUE(h.log->AppendAsFollower(Stamped(MakeBatch(1), base, 1), kNow).ok());
+    h.Sync();
+  }
+  for (int crashes = 0; crashes < 2; ++crashes) {
+    h.Crash();
+    h.Open();
+    EXPECT_EQ(h.Ranges(0), (std::vector<std::string>{"0-0", "5-5", "9-9"}));
+  }
+}
+
+TEST(CorruptRead, B33RecoveryAcceptsNoFlippedBaseOffsetInALogWithGaps) {
+  const size_t size = MakeBatch(1).size();
+  for (size_t batch = 1; batch < 4; ++batch) {
+    for (int bit = 0; bit < 64; ++bit) {
+      LogHarness h;
+      h.settings.compact = true;
+      h.Open();
+      for (int64_t base = 5; base < 9; ++base) {
+        ASSERT_TRUE(h.log->AppendAsFollower(Stamped(MakeBatch(1), base, 1), kNow).ok());
+        h.Sync();
+      }
+      h.Crash();
+      h.disk.FlipBit(kFlippedSegment, batch * size + static_cast<size_t>(bit / 8), bit % 8);
+      h.Open();
+      ASSERT_EQ(h.log->end_offset(), 5 + static_cast<int64_t>(batch)) << "bit " << bit;
+    }
+  }
+}
+
+TEST(CorruptRead, B33ALengthIsCheckedInBatchesThatThisProcessWrote) {
+  const size_t size = MakeBatch(1).size();
+  for (int bit = 0; bit < 32; ++bit) {
+    LogHarness h;
+    h.Open();
+    for (int i = 0; i < 5; ++i) h.Append(MakeBatch(1));
+    h.Sync();
+    h.disk.FlipBit(kFlippedSegment, size + 8 + static_cast<size_t>(bit / 8), bit % 8);
+    ASSERT_EQ(h.Read(0).size(), size) << "bit " << bit;
+  }
+}
+
+TEST(CorruptRead, B33ALookUpByTimeAnswersNoFlippedOffsetOrEpoch) {
+  const size_t size = MakeBatch(1).size();
+  for (int bit = 0; bit < 128; ++bit) {
+    LogHarness h;
+    h.Open();
+    for (int i = 0; i < 5; ++i) h.Append(MakeBatch(1, "v", kNow + i));
+    ASSERT_TRUE(h.log->CloseCleanly().ok());
+    h.disk.FlipBit(kFlippedSegment, 2 * size + static_cast<size_t>(bit / 8), bit % 8);
+    h.Open(/*clean=*/true);
+    ASSERT_TRUE(absl::IsDataLoss(h.log->FindTime(kNow + 2, 5).status())) << "bit " << bit;
+  }
+}
+
 }  // namespace
 }  // namespace synod::broker::log

@@ -90,6 +90,38 @@ TEST_F(LogOffsetsTest, DeletedRecordsAreGoneEverywhereWhenTheAnswerComes) {
   EXPECT_EQ(Ask(-2).offset, 3);
 }
 
+TEST_F(LogOffsetsTest, B34DeletedRecordsStayGoneIfThePowerFailsRightAfterTheAnswer) {
+  Produce(5);
+  ASSERT_EQ(Delete(3, absl::Seconds(1)).value().low_watermark, 3);
+  for (int32_t id : {1, 2, 3}) cluster_.Crash(id);
+  // Each returns alone, so none learns the start from another.
+  for (int32_t id : {1, 2, 3}) {
+    cluster_.Start(id);
+    ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(id) != nullptr; }));
+    EXPECT_EQ(cluster_.Replica(id)->log()->start_offset(), 3) << id;
+    cluster_.Crash(id);
+  }
+}
+
+TEST_F(LogOffsetsTest, B34ADeletionWaitsForTheDiskOfAFollower) {
+  Produce(5);
+  cluster_.at(3).syncs.Hold();
+  EXPECT_FALSE(Delete(3, absl::Seconds(1)).has_value());
+  cluster_.at(3).syncs.Release();
+  EXPECT_EQ(Delete(3, absl::Seconds(1)).value().low_watermark, 3);
+}
+
+TEST_F(LogOffsetsTest, B34AReplicaThatMissedADeletionStoresItBeforeItIsInSync) {
+  Produce(5);
+  cluster_.Crash(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->isr.size() == 2; }));
+  cluster_.Run(absl::Milliseconds(20));
+  ASSERT_EQ(Delete(3, absl::Seconds(1)).value().low_watermark, 3);
+  cluster_.Start(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(1)->leadership()->InMaximalSet(BrokerId(3)); }));
+  EXPECT_EQ(cluster_.Replica(3)->log()->synced_start_offset(), 3);
+}
+
 TEST_F(LogOffsetsTest, NothingBeyondTheHighWatermarkIsDeleted) {
   Produce(2);
   EXPECT_EQ(Error(Delete(3, absl::Seconds(1))->error_code), ErrorCode::kOffsetOutOfRange);
