@@ -84,6 +84,12 @@ void ElectionChecker::Look() {
 
 void ElectionChecker::JudgeLeader(const Partition& leader, History* history) {
   const int64_t end = CommonEnd(*leader.log(), history->committed);
+  // A holder takes over before anything else was committed, so the records that seemed lost are back.
+  const auto earlier = lost_.find(leader.name());
+  if (earlier != lost_.end() && earlier->second.holders.contains(leader.leader()) &&
+      earlier->second.from == std::ssize(history->committed) && leader.log()->end_offset() > end) {
+    earlier->second.holders.clear();
+  }
   if (end == std::ssize(history->committed)) return;
   const std::string what = absl::StrCat(leader.name().ToString(), ": broker ", leader.leader().value(), " leads with ",
                                         end, " of ", history->committed.size(), " committed records");

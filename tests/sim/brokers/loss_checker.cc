@@ -1,6 +1,7 @@
 #include "tests/sim/brokers/loss_checker.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -26,10 +27,12 @@ LossChecker::LossChecker(const RunParts& parts, const ClusterFacts* facts) : par
 void LossChecker::SeeState(const TopicPartition& partition) {
   const auto state = parts_.judge->states().states().find(partition);
   if (state == parts_.judge->states().states().end() || !parts_.judge->Exists(partition)) return;
+  const std::vector<broker::BrokerId> before = std::exchange(in_sync_[partition], state->second.isr);
   if (state->second.leader != broker::kNoBroker && state->second.unclean_epoch == state->second.leader_epoch) {
     if (facts_.forced(partition)) exposed_.insert(partition);
+    if (before.size() == 1 && before.front() != state->second.leader) superseded_.insert(partition);
     if (facts_.HasWaited(partition))
-      (parts_.broker(state->second.leader).tampered() ? exposed_ : waited_).insert(partition);
+      (parts_.broker(state->second.leader).tampered() ? exposed_ : superseded_).insert(partition);
   }
   for (const PartitionFacts& facts : {facts_.BeforeLastState(partition), facts_.Of(partition)}) {
     const auto complete = [](const ReplicaFacts& each) {
@@ -45,7 +48,7 @@ bool LossChecker::MayHaveLost(const std::string& kind, const TopicPartition& par
   if (kind == cluster::kLeftOutLoss) return restores_;
   SeeState(partition);
   return exposed_.contains(partition) ||
-         (kind == cluster::kTruncatedLoss && (restores_ || waited_.contains(partition)));
+         (kind == cluster::kTruncatedLoss && (restores_ || superseded_.contains(partition)));
 }
 
 void LossChecker::SeeLoss(const cluster::Loss& loss) {

@@ -2,7 +2,8 @@
 // records may be lost there:
 // - The disks of all replicas that must have every acknowledged record were tampered with.
 // - There was an unclean election, or a tampered replica was elected without an absent one.
-// - Records were set aside after an election that had waited in vain for an absent replica.
+// - Records were set aside after an election that had waited in vain for an absent replica, or that replaced an absent
+//   sole member of the ISR, which may have acknowledged records with acks=1.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.
 #pragma once
@@ -11,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "broker/cluster/losses.h"
 #include "tests/sim/brokers/cluster_facts.h"
@@ -38,7 +40,8 @@ class LossChecker {
   const ClusterFacts& facts_;
   std::map<std::string, broker::cluster::Loss> entries_;  // by id
   std::set<broker::TopicPartition> exposed_;              // for one of the first two reasons
-  std::set<broker::TopicPartition> waited_;               // for the third
+  std::set<broker::TopicPartition> superseded_;           // for the third
+  std::map<broker::TopicPartition, std::vector<broker::BrokerId>> in_sync_;
   std::set<std::string> vanished_;
   bool restores_ = false;
 };
