@@ -321,6 +321,8 @@ void Partition::Retain() {
   if (log_->start_offset() != start) {
     Notify(PartitionObserver::Change::kStart);
     SyncStart();
+    // Otherwise the leader would go on sending consumers here for the deleted records.
+    if (role_ == Role::kFollower && surroundings_->options->rack_aware_fetch) surroundings_->on_moved(this);
   }
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();

@@ -98,6 +98,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   high_watermark_ = high_watermark;
   log_->SettleMarkers(high_watermark_);
   if (starts_later) SyncStart();
+  // Deleting segments may have stored the start already.
+  if (starts_later && taken == Taken::kNothing && log_->synced_start_offset() == start) taken = Taken::kMoved;
   agreed_in_ = epoch_;
   Notify(PartitionObserver::Change::kHighWatermark);
   return taken;

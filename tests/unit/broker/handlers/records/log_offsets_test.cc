@@ -103,6 +103,18 @@ TEST_F(LogOffsetsTest, B34DeletedRecordsStayGoneIfThePowerFailsRightAfterTheAnsw
   }
 }
 
+TEST_F(LogOffsetsTest, B34ADeletionOfWholeSegmentsIsAnsweredAtOnce) {
+  for (int32_t id : {1, 2, 3}) {
+    TopicSettings settings = cluster_.Replica(id)->log()->settings();
+    settings.segment_bytes = 100;
+    cluster_.Replica(id)->log()->SetSettings(settings);
+  }
+  Produce(5);
+  const auto answer = Delete(4, absl::Milliseconds(50));
+  ASSERT_TRUE(answer.has_value());
+  EXPECT_EQ(answer->low_watermark, 4);
+}
+
 TEST_F(LogOffsetsTest, B34ADeletionWaitsForTheDiskOfAFollower) {
   Produce(5);
   cluster_.at(3).syncs.Hold();
