@@ -255,6 +255,10 @@ def a_broker_that_was_left_out_quarantines_its_log(site):
     cluster = Cluster(site)
     stale, last = lose_history_of_a_failover(cluster)
     check("no partition waits for broker 9" in site.synod("topic", "recover", "--without", 9, code=1).stderr, "a wrong id is refused")
+    check(f"`synod topic recover --without {last.id}`" in site.synod("health", code=3).stdout, "health names the command")
+    (preview,) = cluster.lines("topic", "recover", "--without", last.id, "--dry-run")
+    equal((preview["most_recent"], preview["left_out"], preview["lost_from_offset"]),
+          ([stale.id], [last.id], len(cluster.acknowledged["orders"]) - 1), "the dry run")
     site.synod("topic", "recover", "--without", last.id)
     cluster.wait_recovered("orders", 1)
     equal(cluster.state("orders")["leader"], stale.id, "leader")
