@@ -142,6 +142,9 @@ absl::Status ReplicaJournal::Load() {
       slots_[key].latest = std::move(entry);
     }
   }
+  // An entry that was only loaded may not have reached the disk, and syncs of its log may wait for it.
+  for (const auto& [key, slot] : slots_) unsynced_.insert(key);
+  if (!unsynced_.empty()) FlushAfter(absl::ZeroDuration());
   if (damaged > 0) SLOG_WARN("{}: skipped {} torn or damaged lines", file_->path(), damaged);
   return absl::OkStatus();
 }
@@ -188,7 +191,6 @@ void ReplicaJournal::Note(const Key& key, const cluster::PartitionInfo& info, co
   AddBrokers(info.replicas, &entry.witnesses);
   AddBrokers(info.state->isr, &entry.witnesses);
   AddBrokers(info.state->isr, &entry.in_sync);
-  // An entry that was only loaded may not have reached the disk, so it is written again.
   if (entry == slot.latest && slot.synced.epoch != kNoEpoch) return;
   slot.latest = std::move(entry);
   unsynced_.insert(key);

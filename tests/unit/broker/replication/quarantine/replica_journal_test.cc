@@ -77,6 +77,14 @@ TEST_F(ReplicaJournalTest, K10RemembersEveryReplicaOfAnEpochAndNeverGoesBack) {
   EXPECT_EQ(Latest(1), 5) << "damage costs only its own line";
 }
 
+TEST_F(ReplicaJournalTest, K10ALoadedEntryBecomesSyncedWithoutATrustedState) {
+  Note(0, 5);
+  Sync();
+  Restart();
+  EXPECT_FALSE(IsSynced());
+  Sync();
+}
+
 TEST_F(ReplicaJournalTest, B12AShortageDelaysOnlyTheFirstWrite) {
   disk_.SetCapacity(disk_.used_bytes());
   Note(0, 1);
