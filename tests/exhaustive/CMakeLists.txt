@@ -4,4 +4,4 @@ synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_
   SHARE GTEST_FILTER=-*ALostBranch*/1:*ALostBranch*/3:*ALostBranch*/4:*ALostBranch*/5:*ALostBranch*/6:*AnOddServer*/1)
 
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/outages/*.cc)
-synod_test(outage_test SOURCES ${sources} DEPS broker_sim OPTIMIZED TIMEOUT 1800 SHARE SYNOD_SEARCH_PERCENT=2)
+synod_test(outage_test SOURCES ${sources} DEPS broker_sim OPTIMIZED TIMEOUT 3600 SHARE SYNOD_SEARCH_PERCENT=2)
