@@ -12,6 +12,27 @@
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
+namespace {
+
+// Logs how the in-sync set differs from `before`.
+void LogInSyncChange(const Partition& partition, const std::vector<BrokerId>& before, EventLog* events) {
+  const std::vector<BrokerId>& after = partition.leadership()->state().isr;
+  if (after == before) return;
+  const std::string name = partition.name().ToString();
+  const std::string sets = absl::StrCat("ISR ", ToString(before), " -> ", ToString(after));
+  for (const BrokerId id : before) {
+    if (Contains(after, id)) continue;
+    const Leadership::Removal removal = partition.leadership()->RemovalOf(id);
+    events->Add(
+        {name, absl::StrCat("ISR shrank (replica ", id.value(), " ", removal.reason, ")"), sets + removal.detail});
+  }
+  for (const BrokerId id : after) {
+    if (!Contains(before, id))
+      events->Add({name, absl::StrCat("ISR expanded (replica ", id.value(), " caught up)"), sets});
+  }
+}
+
+}  // namespace
 
 Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicPartition name,
                      std::unique_ptr<log::PartitionLog> log, int64_t high_watermark, std::optional<bool> reported)
@@ -23,7 +44,7 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
       reported_(reported.value_or(high_watermark_ > 0)),
       damage_(std::make_unique<LogDamage>(this, surroundings)) {
-  CutUnknownEpoch();
+  if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events)) TruncateTo(*corrupt);
   log_->SettleMarkers(high_watermark_);
 }
 
@@ -31,7 +52,7 @@ Partition::~Partition() { Retire(); }
 
 void Partition::Retire() {
   if (std::exchange(retired_, true)) return;
-  scope_.Cancel();
+  syncs_.Cancel();
   tail_copy_.reset();
   Rest();
   Notify(PartitionObserver::Change::kGone);
@@ -75,18 +96,12 @@ void Partition::LogInfo(std::string kind, std::string detail) {
   surroundings_->events->Add({name_.ToString(), std::move(kind), std::move(detail)});
 }
 
-void Partition::LogInSyncChange(const std::vector<BrokerId>& before) {
-  const std::vector<BrokerId>& after = leadership_->state().isr;
-  if (after == before) return;
-  const std::string sets = absl::StrCat("ISR ", ToString(before), " -> ", ToString(after));
-  for (const BrokerId id : before) {
-    if (Contains(after, id)) continue;
-    const Leadership::Removal removal = leadership_->RemovalOf(id);
-    LogInfo(absl::StrCat("ISR shrank (replica ", id.value(), " ", removal.reason, ")"), sets + removal.detail);
-  }
-  for (const BrokerId id : after) {
-    if (!Contains(before, id)) LogInfo(absl::StrCat("ISR expanded (replica ", id.value(), " caught up)"), sets);
-  }
+void Partition::Sync(absl::AnyInvocable<void()> done) {
+  if (Intact()) syncs_.Sync(std::move(done));
+}
+
+void Partition::CheckpointIfDue() {
+  if (syncs_.RequestCheckpoint()) Sync([this] { OnSynced(); });
 }
 
 // ---- invariants ----
@@ -147,7 +162,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
     if (was_linked) BeginOwnEpoch();
     const std::vector<BrokerId> before = leadership_->state().isr;
     leadership_->OnState(state);
-    LogInSyncChange(before);
+    LogInSyncChange(*this, before, surroundings_->events);
     Settle();
     return MaybeWantChange();
   }
@@ -199,7 +214,7 @@ void Partition::Follow(const cluster::PartitionState& state) {
   epoch_ = state.leader_epoch;
   leader_high_watermark_ = 0;
   StopLeading();
-  SyncStart();
+  syncs_.SyncStart();
   Notify(PartitionObserver::Change::kRole);
 }
 
@@ -285,13 +300,13 @@ ErrorCode Partition::DeleteBelow(int64_t offset) {
   if (!Intact()) return ErrorCode::kKafkaStorageError;
   if (linked()) return ErrorCode::kPolicyViolation;
   if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
-  if (offset <= log_->start_offset()) return SyncStart(), ErrorCode::kNone;
+  if (offset <= log_->start_offset()) return syncs_.SyncStart(), ErrorCode::kNone;
   if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {
     FatalUnlessShortage(std::move(status));
     return ErrorCode::kKafkaStorageError;
   }
   LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
-  SyncStart();
+  syncs_.SyncStart();
   Notify(PartitionObserver::Change::kStart);
   return ErrorCode::kNone;
 }
@@ -320,7 +335,7 @@ void Partition::Retain() {
   }
   if (log_->start_offset() != start) {
     Notify(PartitionObserver::Change::kStart);
-    SyncStart();
+    syncs_.SyncStart();
     // Otherwise the leader would go on sending consumers here for the deleted records.
     if (role_ == Role::kFollower && surroundings_->options->rack_aware_fetch) surroundings_->on_moved(this);
   }
@@ -458,7 +473,7 @@ void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {
   if (!leadership_.has_value()) return;
   const std::vector<BrokerId> before = leadership_->state().isr;
   leadership_->OnChangeDone(expected_version, version);
-  LogInSyncChange(before);
+  LogInSyncChange(*this, before, surroundings_->events);
   const size_t after = leadership_->state().isr.size();
   if (after < before.size()) ++surroundings_->counts.in_sync_shrinks;
   if (after > before.size()) ++surroundings_->counts.in_sync_expands;

@@ -26,8 +26,8 @@
 #include "broker/protocol/messages.h"
 #include "broker/replication/directories/log_directory.h"
 #include "broker/replication/leadership.h"
+#include "broker/replication/replica_syncs.h"
 #include "coordinator/base/clock.h"
-#include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
 
@@ -134,8 +134,7 @@ class Partition {
   // `state` names another broker, which is registered now as the state says.
   void Follow(const cluster::PartitionState& state);
   void Rest();
-  // It is no replica of the cluster any more: who waits is told, nobody watches it, its directory may go. Only the
-  // destructor follows.
+  // It is no replica any more: waiters are told, and its directory may be deleted. Only the destructor follows.
   void Retire();
   // Whether the leader of `epoch` may add this replica to the in-sync set on an offset that it has reported (B21).
   bool MayJoinIn(LeaderEpoch epoch) const { return epoch_ == epoch && log_->end_offset() >= leader_high_watermark_; }
@@ -240,17 +239,8 @@ class Partition {
   // The log of a linked partition gets no epoch of its own until it is promoted (C2).
   void BeginOwnEpoch();
   void LogInfo(std::string kind, std::string detail);
-  // Logs how the in-sync set differs from `before`.
-  void LogInSyncChange(const std::vector<BrokerId>& before);
   void OnAppended() { needs_sync_ = surroundings_->options->sync_before_ack || !directory_->Flush(); }
   void OnSynced();
-  // Makes the start offset durable, and tells whoever waits for that.
-  void SyncStart();
-  // The journal has yet to sync the leader epoch of the last batch, which the next start would take for corrupt.
-  bool AwaitsJournal() const;
-  void SyncAfterJournal();
-  // After recovery: removes a last batch whose leader epoch this broker has never seen (B33).
-  void CutUnknownEpoch();
   void MaybeWantChange();
   // After a shortage the log is intact, and whoever asked tries again (B12).
   void FatalUnlessShortage(absl::Status status);
@@ -294,9 +284,7 @@ class Partition {
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;
   std::vector<PartitionObserver*> observers_;
-  std::vector<absl::AnyInvocable<void()>> held_syncs_;  // while AwaitsJournal()
   int64_t checkpointed_end_ = -1;
-  std::pair<LeaderEpoch, LeaderEpoch> checkpointed_epochs_{kNoEpoch, kNoEpoch};  // epoch_, and that of the last batch
   uint64_t rewrites_ = 0;
   bool compaction_held_ = false;
   bool compacting_ = false;
@@ -304,7 +292,7 @@ class Partition {
   bool retired_ = false;
   bool log_dead_ = false;  // a disk error may have left it halfway through a change
   absl::Status broken_;
-  TaskScope scope_;
+  ReplicaSyncs syncs_{this, [this] { role_ == Role::kFollower ? surroundings_->on_moved(this) : Settle(); }};
 };
 
 }  // namespace synod::broker::replication

@@ -97,7 +97,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   if (!Intact(high_watermark)) return Taken::kRefused;
   high_watermark_ = high_watermark;
   log_->SettleMarkers(high_watermark_);
-  if (starts_later) SyncStart();
+  if (starts_later) syncs_.SyncStart();
   // Deleting segments may have stored the start already.
   if (starts_later && taken == Taken::kNothing && log_->synced_start_offset() == start) taken = Taken::kMoved;
   agreed_in_ = epoch_;

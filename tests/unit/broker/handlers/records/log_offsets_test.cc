@@ -90,6 +90,7 @@ TEST_F(LogOffsetsTest, DeletedRecordsAreGoneEverywhereWhenTheAnswerComes) {
   EXPECT_EQ(Ask(-2).offset, 3);
 }
 
+// B34: the answer to DeleteRecords is durable.
 TEST_F(LogOffsetsTest, B34DeletedRecordsStayGoneIfThePowerFailsRightAfterTheAnswer) {
   Produce(5);
   ASSERT_EQ(Delete(3, absl::Seconds(1)).value().low_watermark, 3);

@@ -1,0 +1,72 @@
+#include "broker/replication/replica_syncs.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "broker/replication/partition.h"
+
+namespace synod::broker::replication {
+namespace {
+
+constexpr absl::Duration kJournalPoll = absl::Milliseconds(1);
+
+}  // namespace
+
+bool ReplicaSyncs::AwaitsJournal() const {
+  const LeaderEpoch last = partition_->log()->last_epoch();
+  if (last <= checkpointed_epochs_.second || partition_->IsSynced()) return false;
+  const ReplicaJournal& journal = *partition_->directory()->journal();
+  const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
+  return journal.Synced(key).epoch < last && last <= journal.Latest(key).epoch;
+}
+
+void ReplicaSyncs::Sync(absl::AnyInvocable<void()> done) {
+  if (!AwaitsJournal()) return partition_->directory()->syncs()->Sync(partition_->log(), std::move(done));
+  held_.push_back(std::move(done));
+  if (held_.size() == 1) SyncAfterJournal();
+}
+
+void ReplicaSyncs::SyncAfterJournal() {
+  LogDirectory* const directory = partition_->directory();
+  if (!directory->is_open()) return;
+  if (AwaitsJournal()) return directory->loop()->PostAfter(kJournalPoll, scope_.Bind([this] { SyncAfterJournal(); }));
+  for (absl::AnyInvocable<void()>& done : std::exchange(held_, {})) partition_->Sync(std::move(done));
+}
+
+void ReplicaSyncs::SyncStart() {
+  if (partition_->log()->synced_start_offset() == partition_->log()->start_offset()) return;
+  // The first sync writes the checkpoint, and the second makes its name durable.
+  partition_->Sync([this] { partition_->Sync([this] { on_start_synced_(); }); });
+}
+
+bool ReplicaSyncs::RequestCheckpoint() {
+  log::PartitionLog* const log = partition_->log();
+  if (log->synced_start_offset() < log->start_offset()) SyncStart();
+  const std::pair epochs(partition_->epoch(), log->last_epoch());
+  if (epochs == checkpointed_epochs_ || epochs.second == kNoEpoch || AwaitsJournal()) return false;
+  checkpointed_epochs_ = epochs;
+  log->WantCheckpoint();
+  return log->checkpoint_due();
+}
+
+std::optional<int64_t> FindUnknownEpoch(const Partition& partition, EventLog* events) {
+  log::PartitionLog* const log = partition.log();
+  const LeaderEpoch last = log->last_epoch();
+  const LeaderEpoch known =
+      partition.directory()->journal()->Latest({partition.topic_id(), partition.name().partition}).epoch;
+  if (known == kNoEpoch || last <= known) return std::nullopt;
+  const int64_t from = log->EndOfEpoch(LeaderEpoch(last.value() - 1)).end_offset;
+  // A checkpoint confirms the epoch, and so does a second batch.
+  if (from < log->synced_offset()) return std::nullopt;
+  std::string batch;
+  const absl::StatusOr<size_t> read = log->Read(from, log->end_offset(), 1, /*at_least_one=*/true, &batch);
+  if (read.ok() && log->last_read_end() < log->end_offset()) return std::nullopt;
+  events->Add({partition.name().ToString(), "truncating the log (its last batch has an unknown leader epoch)",
+               absl::StrCat("to offset ", from, "; the batch has leader epoch ", last.value(),
+                            ", and the journal ends with ", known.value()),
+               true});
+  return from;
+}
+
+}  // namespace synod::broker::replication
