@@ -254,7 +254,8 @@ absl::StatusOr<std::string> Rejoin(const ServerConfig& config) {
     std::string loss;
     if (present.ok() && present->diverged_at != LogIndex(0)) {
       loss = absl::StrCat("rejoin committed writes that the other servers lack (found at log index ",
-                          present->diverged_at.value(), ") were set aside in ", config.data_dir, "/synod.superseded-N");
+                          present->diverged_at.value(), ") were set aside in the newest ", config.data_dir,
+                          "/synod.superseded-*");
     }
     SYNOD_RETURN_IF_ERROR(WriteAcceptedLosses(&fs, config, staged, stored.identity.storage, loss));
   }
