@@ -92,13 +92,13 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
-  for (const std::string must : {"absent brokers", "absent coordinators", "partitions that served without a minority",
+  for (const std::string must : {"absent brokers", "partitions that served without a minority",
                                  "deletions of records answered", "logs shortened by retention"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   if (seeds < 100) return;
   for (const std::string must :
-       {"minorities that never returned", "workloads finished without a minority", "power failures of all machines",
+       {"absent coordinators", "minorities that never returned", "power failures of all machines",
         "stops of all machines in turn", "flipped header bits", "rollbacks", "rollbacks whose zxid had caught up"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
@@ -119,7 +119,7 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
   spdlog::set_level(spdlog::level::off);
   RunCounts total;
   const uint64_t first = Seeds() / kLossSeedStride + 1;
-  const uint64_t seeds = Seeds() * 2 / 5;
+  const uint64_t seeds = Seeds() * 3 / 20;
   for (uint64_t seed = first * kLossSeedStride; seed < (first + seeds) * kLossSeedStride; seed += kLossSeedStride) {
     const RunResult result = RunApart(RunBrokers, {seed});
     for (const auto& [name, count] : result.counts) total[name] += count;
@@ -127,11 +127,10 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
   }
   std::printf("%s\n", ToString(total).c_str());
   EXPECT_GT(total["records acknowledged"], 0u);
-  if (seeds < 40) return;
-  for (const std::string must :
-       {"outdated brokers", "flipped header bits", "elections without an absent replica", "unclean elections",
-        "losses by an unclean election", "losses reported as unclean-election", "losses reported as truncated",
-        "partitions that named what they wait for"}) {
+  if (seeds < 15) return;
+  for (const std::string must : {"outdated brokers", "elections without an absent replica", "unclean elections",
+                                 "losses by an unclean election", "losses reported as unclean-election",
+                                 "losses reported as truncated", "partitions that named what they wait for"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }

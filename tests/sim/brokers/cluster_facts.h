@@ -23,6 +23,9 @@ class ClusterFacts {
   // The broker's logs may be older than it knows. Without this, a broker whose disks were tampered with counts as
   // empty.
   void OnOutdated(int id) { outdated_.insert(id); }
+  // A flipped bit after the checkpoint looks like a torn write. The log is cut there, and then passes for complete.
+  void OnTailRotted(int id) { tail_rotted_.insert(id); }
+  bool tail_rotted(broker::BrokerId id) const { return tail_rotted_.contains(id.value()); }
   // An operator or the topic's settings allow an unclean election.
   void Force(const TopicPartition& partition) { forced_.insert(partition); }
   bool forced(const TopicPartition& partition) const { return forced_.contains(partition); }
@@ -59,6 +62,7 @@ class ClusterFacts {
   std::map<TopicPartition, Tracked> partitions_;
   std::map<int, Registered> registered_;
   std::set<int> outdated_;
+  std::set<int> tail_rotted_;
   std::set<TopicPartition> forced_;
 };
 

@@ -127,6 +127,10 @@ class LossRun {
       Note("outdated brokers", victim);
       for (size_t i = 0; i < images.size(); ++i) victim.RollBack(*victim.volumes()[i], images[i]);
       facts_.OnOutdated(victim.id());
+      for (const auto& [partition, state] : judge_.states().states()) {
+        if (state.isr == std::vector{broker::BrokerId(victim.id())} && judge_.ReplicasOf(partition).size() > 1)
+          ++counts_["sole in-sync replicas rolled back"];
+      }
     } else if (kind == 3 && random_.OneIn(2)) {
       Note("wiped disks", victim);
       victim.Wipe();
@@ -140,6 +144,7 @@ class LossRun {
         if (state.isr.size() > 1 || judge_.MinInSync(partition) > 1)
           victim.FlipHeaderBit(partition, /*checkpointed=*/false);
       }
+      facts_.OnTailRotted(victim.id());
       rotted_ = true;
     }
   }
