@@ -83,8 +83,9 @@ class RecoveryRule {
 
   // A broker that lost its journal may have led a later epoch, of which nobody else knows.
   bool WasWiped(BrokerId id) const {
-    if (reports_.at(id) != nullptr) return false;
-    if (has_records_ && Contains(newest_.in_sync, id)) return true;
+    // It may have created an empty log since.
+    if (ReportOf(id).entry.epoch != kNoEpoch || ReportOf(id).end_offset > 0) return false;
+    if (reports_.at(id) == nullptr && has_records_ && Contains(newest_.in_sync, id)) return true;
     if (!RestoredStateCounts() || !restored_.state.has_value() || restored_.state->unused) return false;
     const auto member = restored_.state->registrations.find(id);
     return member != restored_.state->registrations.end() &&

@@ -79,6 +79,13 @@ TEST_F(RecoveryRuleTest, K12ALastLeaderWithoutItsLogKeepsThePartitionOfflineUnti
   EXPECT_EQ(Decide({2}), "2 leads [1,2] in 10006, ISR [2], counted [1,2]") << "a broker that is back is used";
 }
 
+TEST_F(RecoveryRuleTest, K12AnEmptyLogOnANewDiskDoesNotHideTheLossOfTheOldOne) {
+  ReportNothing(1, "new disk");
+  ReportNothing(2);
+  reports_[BrokerId(1)] = &(lines_[1] = {{}, kNoEpoch, 0});
+  EXPECT_EQ(Decide(), "1 has lost its data;");
+}
+
 TEST_F(RecoveryRuleTest, K12WithoutJournalsTheMostRecentLogLeadsAndWithoutLogsItStartsEmpty) {
   Report(1, -1, -1, {}, 5, 90);
   Report(2, -1, -1, {}, 6, 20);
