@@ -92,6 +92,15 @@ class RecoveryRule {
            member->second.log_dir_id != brokers_.at(id).registration.log_dir_id;
   }
 
+  // It is the sole member of a state that is as recent as any journal, and no log reaches where it was left alone
+  // (B26).
+  bool AllEndBeforeThePositionOf(BrokerId id) const {
+    if (!restored_.state.has_value() || restored_.state->isr != std::vector{id}) return false;
+    const int64_t position = restored_.state->alone_at.offset;
+    return position > 0 && restored_epoch_ >= std::max(newest_.epoch, logged_epoch_) &&
+           std::ranges::all_of(reports_, [&](const auto& log) { return ReportOf(log.first).end_offset < position; });
+  }
+
   void RequireLogs() {
     const bool sound_copy = std::any_of(reports_.begin(), reports_.end(),
                                         [this](const auto& report) { return HasSoundRecords(report.first); });
@@ -106,6 +115,8 @@ class RecoveryRule {
         WaitFor(id, "has a damaged log");
       } else if (led_last && has_records_ && report.end_offset <= 0) {
         WaitFor(id, "was the last leader and has lost its log");
+      } else if (AllEndBeforeThePositionOf(id)) {
+        WaitFor(id, "has an outdated log");
       }
     }
   }

@@ -86,6 +86,15 @@ TEST_F(RecoveryRuleTest, K12AnEmptyLogOnANewDiskDoesNotHideTheLossOfTheOldOne) {
   EXPECT_EQ(Decide(), "1 has lost its data;");
 }
 
+TEST_F(RecoveryRuleTest, K12LogsThatEndBeforeTheRestoredPositionNeedAnOperator) {
+  restored_.state->isr = BrokerIds({1});
+  restored_.state->alone_at = {LeaderEpoch(4), 30};
+  Report(1, 3, 1, {1, 2}, 3, 15);
+  Report(2, 3, 1, {1, 2}, 3, 15);
+  EXPECT_EQ(Decide(), "1 has an outdated log;");
+  EXPECT_EQ(Decide({1}), "1 leads [1,2] in 10005, ISR [1,2], counted [1,2]");
+}
+
 TEST_F(RecoveryRuleTest, K12WithoutJournalsTheMostRecentLogLeadsAndWithoutLogsItStartsEmpty) {
   Report(1, -1, -1, {}, 5, 90);
   Report(2, -1, -1, {}, 6, 20);
