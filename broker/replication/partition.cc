@@ -421,7 +421,7 @@ void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offs
   if (!leadership_.has_value()) return;
   // One that could be elected with deleted records must not join. It fetches again when it has stored the start (B34).
   if (log_start_offset >= 0 && log_start_offset < log_->start_offset() && offset >= high_watermark_ &&
-      !leadership_->InMaximalSet(follower))
+      !leadership_->InMaximalSet(follower) && !leadership_->state().eligible.contains(follower))
     return;
   const bool lost_some = offset < high_watermark_;
   leadership_->OnFetched(follower, czxid, offset, log_start_offset, log_->end_offset(),
