@@ -1,5 +1,6 @@
 #include "broker/replication/loss_reports.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -82,11 +83,18 @@ void ReportCorruptWal(const Partition& partition) {
 }
 
 void ReportCorruptRecords(const Partition& partition) {
-  cluster::Loss loss =
-      LossOfReplica(cluster::kCorruptRecordsLoss, partition, partition.log()->damaged_from(), -1, kNoEpoch);
-  loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),
-                             " are corrupt or missing, and no other replica has replaced them; check the disk");
-  partition.directory()->losses()->Report(std::move(loss));
+  log::PartitionLog& log = *partition.log();
+  std::string nothing;
+  const int64_t first = log.damaged_from();
+  for (int64_t from = first, end = 0; from == first || from < log.end_offset(); from = end) {
+    end = std::max(log.SkipUnreadable(from), from + 1);
+    // A read of no offsets touches no file, and fails within known damage.
+    if (from > first && log.Read(from, from, 0, /*at_least_one=*/false, &nothing).ok()) continue;
+    cluster::Loss loss = LossOfReplica(cluster::kCorruptRecordsLoss, partition, from, end, kNoEpoch);
+    loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),
+                               " are corrupt or missing, and no other replica has replaced them; check the disk");
+    partition.directory()->losses()->Report(std::move(loss));
+  }
 }
 
 void ReportReplicasLost(const TopicPartition& name, const TopicId& id, LeaderEpoch epoch, int64_t committed,

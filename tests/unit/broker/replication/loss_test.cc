@@ -63,10 +63,10 @@ class LossTest : public ::testing::Test {
       if (at != std::string::npos) brokers_.disk(id).FlipBit(file, at, 0);
     }
   }
-  void MeetCorruption(int32_t id) {
-    brokers_.disk(id).FlipBit(kSegment, 1500, 0);
+  void MeetCorruption(int32_t id, int64_t offset = 1) {
+    brokers_.disk(id).FlipBit(kSegment, 400 + 1100 * offset, 0);
     std::string out;
-    ASSERT_TRUE(absl::IsDataLoss(brokers_.Replica(id)->log()->Read(1, 2, 4000, true, &out).status()));
+    ASSERT_TRUE(absl::IsDataLoss(brokers_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).status()));
   }
   // Broker 1 alone acknowledges offsets 5 to 7 and crashes. Broker 2 is elected without them.
   void ElectUncleanly() {
@@ -226,10 +226,12 @@ TEST_F(LossTest, B32ACorruptWriteAheadLogOfASoleReplicaIsReportedOnce) {
 TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {
   Create({1});
   MeetCorruption(1);
-  EXPECT_EQ(Settled(), Lines{"corrupt-records t-0 from offset 1"});
+  EXPECT_EQ(Settled(), Lines{"corrupt-records t-0 offsets 1 to 1"});
   AcknowledgeAll();
   Restart(1);
-  EXPECT_EQ(Settled(), Lines{"acknowledged corrupt-records t-0 from offset 1"});
+  EXPECT_EQ(Settled(), Lines{"acknowledged corrupt-records t-0 offsets 1 to 1"});
+  MeetCorruption(1, /*offset=*/3);
+  EXPECT_EQ(std::ranges::count(Settled(), "corrupt-records t-0 offsets 3 to 3"), 1);
 }
 
 TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
