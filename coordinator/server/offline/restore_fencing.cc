@@ -43,7 +43,7 @@ absl::Status CheckProbe(const PeerProbe& probe, const RestoreOptions& options, c
   if (*probe.has_quorum) {
     return refuse(options.backup.empty()
                       ? "has a quorum, so there is nothing to recover; start this server, or use --rejoin if its data "
-                        "is bad"
+                        "is bad; to replace their history by this server's, stop all coordinators first"
                       : "has a quorum; stop that ensemble first, or use --clone with other servers for a drill");
   }
   if (!options.backup.empty()) return absl::OkStatus();
