@@ -37,7 +37,7 @@ constexpr char kHelp[] =
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
     "topic delete-records|elect|undelete|backup|restore\n"
     "group list|describe|reset-offsets|delete   transaction list|describe|abort   broker list|config|drain   health\n"
-    "link create|list|describe|alter|promote|failover|rewind|unfence|delete\n"
+    "link create|list|describe|alter|promote|failover|rewind|unfence|delete   loss list|acknowledge\n"
     "user add|passwd|delete|list|describe|quota   topic acl add|remove|list\n"
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N|TIME] [--group GROUP] "
     "[--until-end]\n"
