@@ -155,7 +155,7 @@ TEST_F(ComparisonRuleTest, B26AnOutdatedSoleMemberIsReplaced) {
   EXPECT_EQ(Outcome({BrokerId(3)}), "[2]");
   Return(2, 5, 60);
   EXPECT_EQ(Outcome(), "[2]");
-  const cluster::PartitionState next = *Elect({BrokerId(2)});
+  const cluster::PartitionState next = Elected();
   EXPECT_THAT(next.isr, ::testing::ElementsAre(BrokerId(2)));
   EXPECT_FALSE(IsUncleanElection(partition_, next));
   EXPECT_THAT(DescribeStateChange({"t", 0}, partition_, next, brokers_).at(0).kind,

@@ -63,8 +63,9 @@ class LossTest : public ::testing::Test {
       if (at != std::string::npos) brokers_.disk(id).FlipBit(file, at, 0);
     }
   }
-  void MeetCorruption(int32_t id, int64_t offset = 1) {
-    brokers_.disk(id).FlipBit(kSegment, 400 + 1100 * offset, 0);
+  // In the second batch of a segment.
+  void MeetCorruption(int32_t id, int64_t offset = 1, const std::string& segment = kSegment) {
+    brokers_.disk(id).FlipBit(segment, 1500, 0);
     std::string out;
     ASSERT_TRUE(absl::IsDataLoss(brokers_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).status()));
   }
@@ -230,8 +231,8 @@ TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {
   AcknowledgeAll();
   Restart(1);
   EXPECT_EQ(Settled(), Lines{"acknowledged corrupt-records t-0 offsets 1 to 1"});
-  MeetCorruption(1, /*offset=*/3);
-  EXPECT_EQ(std::ranges::count(Settled(), "corrupt-records t-0 offsets 3 to 3"), 1);
+  MeetCorruption(1, /*offset=*/4, "/data/t-0/00000000000000000003.log");
+  EXPECT_EQ(std::ranges::count(Settled(), "corrupt-records t-0 offsets 4 to 4"), 1);
 }
 
 TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
