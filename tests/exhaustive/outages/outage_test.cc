@@ -1,4 +1,4 @@
-// Every outage of plan.h, judged as outage_run.h says. SYNOD_OUTAGE=NUMBER runs one, with the brokers' logs.
+// B31: every outage of plan.h, judged as outage_run.h says. SYNOD_OUTAGE=NUMBER runs one, with the brokers' logs.
 #include <gtest/gtest.h>
 #include <spdlog/spdlog.h>
 
