@@ -223,6 +223,8 @@ def a_loss_is_a_warning_until_it_is_acknowledged(state):
         host.stop(signal.SIGTERM)
     for host in reversed(state.site.hosts()):
         host.start().wait_ready()
+    # A restarted follower is still listed as in sync, then leaves the ISR and joins again.
+    eventually(lambda: all(broker.page("/caught-up") for broker in (first, last)), "the brokers have caught up", SECONDS)
     text = until(state.synod, warning, "health", code=1)
     check(state.synod("top", "--once").stdout.startswith("1 data loss"), "the first line of top")
     equal(json.loads(state.synod("health", "--json", code=1).stdout)["brokers"][0]["unacknowledged_losses"], 1)
