@@ -28,7 +28,9 @@ namespace synod::service {
 // Names one connection of one client; random, so that it is never used again by any server (S4). 0 is none.
 using ConnectionId = StrongInt<struct ConnectionIdTag, uint64_t>;
 
+using statemachine::CheckNotExistsOp;
 using statemachine::CheckOp;
+using statemachine::CheckStatOp;
 using statemachine::Compare;
 using statemachine::CreateMode;
 using statemachine::CreateOp;
@@ -41,10 +43,12 @@ using statemachine::OnExisting;
 using statemachine::OpResult;
 using statemachine::RaiseSequenceOp;
 using statemachine::RaiseZxidOp;
+using statemachine::RemoveRecursiveOp;
 using statemachine::SetAclOp;
 using statemachine::SetDataOp;
 using statemachine::SetStatOp;
 using statemachine::TreeOp;
+using statemachine::TryRemoveOp;
 using statemachine::TxnOp;
 using statemachine::WantedAcl;
 using watches::NotificationType;
@@ -93,13 +97,21 @@ struct GetData {
   static constexpr RequestTraits kTraits{"getData", ResultKind::kNode};
   size_t Bytes() const { return path.size(); }
 };
+enum class ChildFilter : uint8_t { kAll = 0, kNotEphemeral = 1, kEphemeral = 2 };
 struct GetChildren {
   std::string path;
   bool watch = false;  // set only if the node exists
   bool with_stat = false;
+  // ClickHouse Keeper's extensions. Each needs READ on every child, or the whole read fails with kNoAuth.
+  ChildFilter filter = ChildFilter::kAll;
+  bool child_stats = false;
+  bool child_data = false;
 
   static constexpr RequestTraits kTraits{"getChildren", ResultKind::kWholeList};
   size_t Bytes() const { return path.size(); }
+  // Then the children are in Reply::entries instead of Reply::children.
+  bool HasDetails() const { return child_stats || child_data; }
+  bool ReadsChildren() const { return HasDetails() || filter != ChildFilter::kAll; }
 };
 // Answered once everything that was committed anywhere before it came is applied here. Holds back the session's later
 // writes (L3).
@@ -164,6 +176,13 @@ struct Authenticate {
   static constexpr RequestTraits kTraits{"authenticate", ResultKind::kWrite};
   size_t Bytes() const { return credential.scheme.size() + credential.credential.size(); }
 };
+// A write that changes no znode and raises the state-machine version to kKeeperVersion, which ends the way back to
+// release 0.4 (L6). After it has succeeded, no operation of that version is refused for its version. kTooLarge: a
+// server is down or runs an older release.
+struct EnableKeeperWrites {
+  static constexpr RequestTraits kTraits{"enableKeeperWrites", ResultKind::kWrite};
+  size_t Bytes() const { return 0; }
+};
 struct GetAcl {
   std::string path;
 
@@ -184,11 +203,12 @@ struct List {
   static constexpr RequestTraits kTraits{"list", ResultKind::kPage};
   size_t Bytes() const { return path.size() + after.size() + prefix.size(); }
 };
-// On one state, each with its own error; watch flags are ignored.
+// On one state, each with its own error.
 using ReadOp = std::variant<Exists, GetData, GetChildren, GetAcl>;
 struct MultiRead {
   std::vector<ReadOp> ops;
-  bool large = false;  // the reply need not fit a gRPC message: the higher limits of reads.h apply
+  bool large = false;         // the reply need not fit a gRPC message: the higher limits of reads.h apply
+  bool sets_watches = false;  // otherwise the watch flags of the reads are ignored
 
   static constexpr RequestTraits kTraits{"multiRead", ResultKind::kWholeList};
   size_t Bytes() const;
@@ -225,10 +245,10 @@ struct Unintelligible {
   size_t Bytes() const { return 0; }
 };
 
-using Operation =
-    ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren, GetAcl, List,
-                    MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch, RemoveWatch, CheckWatch,
-                    SetWatches, Unintelligible, RaiseSequenceOp, JumpZxidOp, SetStatOp, RaiseZxidOp>;
+using Operation = ExtendedVariant<TreeOp, MultiOp, TxnOp, Authenticate, CloseSession, Exists, GetData, GetChildren,
+                                  GetAcl, List, MultiRead, GetEphemerals, CountDescendants, WhoAmI, Sync, AddWatch,
+                                  RemoveWatch, CheckWatch, SetWatches, Unintelligible, RaiseSequenceOp, JumpZxidOp,
+                                  SetStatOp, RaiseZxidOp, EnableKeeperWrites>;
 
 // An operation that goes into the log as it is.
 template <typename Op>
@@ -294,13 +314,14 @@ struct Reply {
   Effect effect = Effect::kNotDone;   // with an error
   std::string message;                // for people, with some errors
   uint8_t operation = 0;              // index() of the request's Operation, so that the door knows which fields count
+  uint32_t children_read = 0;         // get children: those whose Stat was read, returned or not; for its cost
   OpResult result;                    // single writes on the tree
   std::vector<OpResult> results;      // multi and txn, failed ones too; empty if it was refused as a whole
   bool succeeded = false;             // txn: all conditions held
   std::optional<tree::Stat> stat;     // exists, get data, get acl, list; get children with stat
   NodeData data;                      // get data; nullopt: null
   std::vector<std::string> children;  // get children: in byte order; get ephemerals: paths
-  std::vector<ListEntry> entries;     // list
+  std::vector<ListEntry> entries;     // list; get children with details
   bool more = false;                  // list, get ephemerals: others follow
   std::string next;                   // get ephemerals of all sessions: where to go on
   uint64_t count = 0;                 // count descendants

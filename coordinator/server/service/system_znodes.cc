@@ -29,7 +29,7 @@ class SystemZnodeRules {
         if (const Limit limit = OfRead(compare.path); limit != Limit::kNone) return limit;
       }
       return std::max(OfAll(op.then_ops), OfAll(op.else_ops));
-    } else if constexpr (std::is_same_v<Op, CheckOp>) {
+    } else if constexpr (statemachine::CheckOperation<Op>) {
       return OfRead(op.path);
     } else if constexpr (std::is_same_v<Op, JumpZxidOp> || std::is_same_v<Op, RaiseZxidOp>) {
       return OfAdministration("/");

@@ -7,11 +7,18 @@
 #include "absl/strings/str_cat.h"
 
 namespace synod::service {
+namespace {
+
+// The operations whose kBadVersion is about their `version` alone.
+using VersionedOp = std::variant<statemachine::DeleteOp, statemachine::SetDataOp, statemachine::CheckOp,
+                                 statemachine::SetAclOp, statemachine::DeleteTreeOp>;
+
+}  // namespace
 
 std::string ExplainBadVersion(const statemachine::Operation& operation, const statemachine::Outcome& outcome,
                               const tree::DataTree& tree, const access::Caller& caller) {
   const auto explain = [&]<typename Op>(const Op& op) -> std::string {
-    if constexpr (statemachine::TreeOperation<Op> && !std::is_same_v<Op, statemachine::CreateOp>) {
+    if constexpr (AlternativeOf<Op, VersionedOp>) {
       constexpr bool kAcl = std::is_same_v<Op, statemachine::SetAclOp>;
       const char* const field = kAcl ? "aversion " : "version ";
       std::string text = absl::StrCat("expected ", field, op.version);

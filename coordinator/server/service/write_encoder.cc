@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "coordinator/base/log.h"
 #include "coordinator/server/service/system_znodes.h"
@@ -65,14 +66,21 @@ std::string WriteEncoder::EncodeForCall(const statemachine::Origin& origin, cons
 
 // L6: the node raises the version for a command that needs it, or logs kTooLarge in its place.
 void WriteEncoder::SetOperation(Operation&& operation, const access::IdentitySet& caller, Limit* limit) {
+  const bool enables_keeper = std::holds_alternative<EnableKeeperWrites>(operation);
   command_.operation = ToCommandOperation(std::move(operation));
-  command_.version = statemachine::VersionNeeded(command_.operation, deps_.config.max_data_bytes);
+  command_.version = enables_keeper ? statemachine::kKeeperVersion
+                                    : statemachine::VersionNeeded(command_.operation, deps_.config.max_data_bytes);
   const uint32_t in_force = deps_.state.version_in_force();
   // A server without TLS or SASL leaves the version low, so the ACL is invalid, as in ZooKeeper without the provider.
   const bool external = (deps_.config.external_acls || in_force >= statemachine::kExternalAclVersion) &&
                         statemachine::HasExternalAcl(command_.operation, caller);
   if (external) command_.version = std::max(command_.version, statemachine::kExternalAclVersion);
-  if (command_.version > in_force) *limit = external ? Limit::kExternalAclVersion : Limit::kVersion;
+  if (command_.version <= in_force) return;
+  if (command_.version == statemachine::kKeeperVersion) {
+    *limit = Limit::kKeeperVersion;
+  } else {
+    *limit = external ? Limit::kExternalAclVersion : Limit::kVersion;
+  }
 }
 
 void ExplainRefusal(Limit limit, Reply* reply) {

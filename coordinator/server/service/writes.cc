@@ -64,7 +64,8 @@ FieldDefects DefectsOf(const auto& op, uint32_t max_data_bytes) {
     } else if constexpr (std::is_same_v<Field, WantedAcl>) {
       defects.invalid_acl |= HopelessAcl(field);
     } else {
-      static_assert(std::is_scalar_v<Field>, "DefectsOf needs a check for a field of this type");
+      static_assert(std::is_scalar_v<Field> || std::is_same_v<Field, tree::Stat>,
+                    "DefectsOf needs a check for a field of this type");
     }
   });
   return defects;
@@ -152,6 +153,7 @@ struct Refuser {
   std::optional<Error> operator()(const SetStatOp& op) const { return OfPath(op.path); }
   std::optional<Error> operator()(const RaiseZxidOp&) const { return std::nullopt; }
   std::optional<Error> operator()(const JumpZxidOp&) const { return std::nullopt; }
+  std::optional<Error> operator()(const EnableKeeperWrites&) const { return std::nullopt; }
   std::optional<Error> operator()(const CloseSession&) const { return std::nullopt; }
   template <NonWriteOperation Op>
   std::optional<Error> operator()(const Op&) const {
@@ -174,6 +176,7 @@ struct CommandConverter {
     if (!proved) return statemachine::RefusedOp{Error::kAuthFailed};
     return statemachine::AuthenticateOp{*std::move(proved)};
   }
+  statemachine::Operation operator()(EnableKeeperWrites&) const { return statemachine::SyncOp{}; }
   statemachine::Operation operator()(Unintelligible& op) const { return statemachine::RefusedOp{op.error}; }
   template <NonWriteOperation Op>
   statemachine::Operation operator()(Op&) const {
@@ -268,6 +271,12 @@ std::string Explain(Limit limit) {
                           statemachine::kExternalAclVersion,
                           ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
                           "start the remaining servers");
+    case Limit::kKeeperVersion:
+      return absl::StrCat(
+          "ClickHouse Keeper's CheckNotExists, CheckStat, TryRemove and RemoveRecursive need state-machine version ",
+          statemachine::kKeeperVersion,
+          ", which is enabled once every server is upgraded and connected to the leader; upgrade or "
+          "start the remaining servers, then let ClickHouse reconnect");
     case Limit::kSystemAcl:
       return "only administrators, and identities to which the znode's ACL grants ADMIN by name, may change the ACL or "
              "the counters of / and /zookeeper, or raise the zxid; use an identity in adminUsers or the server's "

@@ -24,7 +24,16 @@ inline constexpr size_t kMaxPathDepth = 1024;
 bool CreatesTooDeep(const Operation& operation, const tree::DataTree& tree);
 
 // Limits for which the error alone would not tell the caller what to do.
-enum class Limit : uint8_t { kNone, kPathDepth, kVersion, kExternalAclVersion, kSystemAcl, kQuotas, kPrivateQuota };
+enum class Limit : uint8_t {
+  kNone,
+  kPathDepth,
+  kVersion,
+  kExternalAclVersion,
+  kKeeperVersion,
+  kSystemAcl,
+  kQuotas,
+  kPrivateQuota
+};
 // Of a write that is refused because of the limit.
 inline tree::Error ErrorOfLimit(Limit limit) {
   const bool denial = limit == Limit::kSystemAcl || limit == Limit::kQuotas || limit == Limit::kPrivateQuota;

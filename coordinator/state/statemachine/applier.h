@@ -50,6 +50,12 @@ class Applier {
   tree::Error Apply(const CheckOp& op, OpResult* result);
   tree::Error Apply(const SetAclOp& op, OpResult* result);
   tree::Error Apply(const DeleteTreeOp& op, OpResult* result);
+  tree::Error Apply(const CheckNotExistsOp& op, OpResult* result);
+  tree::Error Apply(const CheckStatOp& op, OpResult* result);
+  tree::Error Apply(const TryRemoveOp& op, OpResult* result);
+  tree::Error Apply(const RemoveRecursiveOp& op, OpResult* result);
+  // Counts the deleted znodes against the limits of the command.
+  void RecordTreeDelete(const tree::DataTree::TreeDeleted& gone, OpResult* result);
   tree::Error SetData(const std::string& path, const NodeData& data, int32_t version, OpResult* result);
   // The ACL to store; nullopt: kInvalidAcl.
   std::optional<AclId> Intern(const WantedAcl& wanted);

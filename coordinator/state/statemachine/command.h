@@ -22,6 +22,7 @@
 #include "coordinator/state/statemachine/mirror_command.h"
 #include "coordinator/state/statemachine/operation_traits.h"
 #include "coordinator/state/tree/error.h"
+#include "coordinator/state/tree/stat.h"
 
 namespace synod::statemachine {
 
@@ -140,9 +141,67 @@ struct DeleteTreeOp {
     visit(path, version, max_nodes, partial);
   }
 };
-using TreeOp = std::variant<CreateOp, DeleteOp, SetDataOp, CheckOp, SetAclOp, DeleteTreeOp>;
+
+// ---- ClickHouse Keeper's operations. Its CreateIfNotExists is a CreateOp with OnExisting::kKeep. ----
+
+// kNodeExists if the znode exists with this version.
+struct CheckNotExistsOp {
+  std::string path;
+  int32_t version = -1;  // -1: any
+
+  static constexpr OperationTraits kTraits{11, "checkNotExists", /*version=*/6, Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kValid;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version] = op;
+    visit(path, version);
+  }
+};
+// As CheckOp, and kBadVersion if a field of `stat` is not -1 and differs from the znode's.
+struct CheckStatOp {
+  std::string path;
+  int32_t version = -1;
+  tree::Stat stat = {};
+
+  static constexpr OperationTraits kTraits{12, "checkStat", /*version=*/6, Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kValid;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version, stat] = op;
+    visit(path, version, stat);
+  }
+};
+// As DeleteOp, but succeeds without a change if the znode is missing, has another version or has children.
+struct TryRemoveOp {
+  std::string path;
+  int32_t version = -1;
+
+  static constexpr OperationTraits kTraits{13, "tryRemove", /*version=*/6, Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, version] = op;
+    visit(path, version);
+  }
+};
+// Deletes a whole subtree, or nothing. A missing znode is a success. kNotEmpty: the subtree has more than `max_nodes`
+// znodes, or exceeds the limits that the command's DeleteTreeOps share.
+struct RemoveRecursiveOp {
+  std::string path;
+  uint32_t max_nodes = 0;
+
+  static constexpr OperationTraits kTraits{14, "removeRecursive", /*version=*/6, Actor::kClient, Growth::kNever};
+  static constexpr PathRule kPathRule = PathRule::kAbsoluteNotSystem;
+  static void Fields(auto& op, auto&& visit) {
+    auto& [path, max_nodes] = op;
+    visit(path, max_nodes);
+  }
+};
+
+using TreeOp = std::variant<CreateOp, DeleteOp, SetDataOp, CheckOp, SetAclOp, DeleteTreeOp, CheckNotExistsOp,
+                            CheckStatOp, TryRemoveOp, RemoveRecursiveOp>;
 template <typename Op>
 concept TreeOperation = AlternativeOf<Op, TreeOp>;
+// A tree operation that only reads.
+template <typename Op>
+concept CheckOperation = AlternativeOf<Op, std::variant<CheckOp, CheckNotExistsOp, CheckStatOp>>;
 
 // All or nothing: one zxid, one time (section 12 of the protocol sheet).
 struct MultiOp {

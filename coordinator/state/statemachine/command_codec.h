@@ -16,13 +16,15 @@ namespace synod::statemachine {
 
 // The state-machine version this code knows (L6). A command carries the version it needs; a server that meets a newer
 // one stops.
-inline constexpr uint32_t kVersionKnown = 5;
+inline constexpr uint32_t kVersionKnown = 6;
 // Version 3 adds online membership changes, restored trees and the zxid jump.
 inline constexpr uint32_t kOperationsVersion = 3;
 // Version 4 adds ACLs with the schemes x509 and sasl (external_acls.h).
 inline constexpr uint32_t kExternalAclVersion = 4;
 // Version 5 adds the mirror of a ZooKeeper ensemble, exact Stats, and sessions with any id.
 inline constexpr uint32_t kMigrationVersion = 5;
+// Version 6 adds ClickHouse Keeper's CheckNotExists, CheckStat, TryRemove and RemoveRecursive.
+inline constexpr uint32_t kKeeperVersion = 6;
 
 // Limits of a command, part of state-machine version 1: judged alike on every server, they keep a turn of the loop
 // short (L3). Beyond them: kTooLarge, under the command's number.

@@ -37,6 +37,7 @@ struct OperationBytes {
   void AddField(const std::string& path) { data += path.size(); }
   void AddField(const NodeData& value) { data += value ? value->size() : 0; }
   void AddField(const WantedAcl& wanted);
+  void AddField(const tree::Stat&) {}
   template <typename Number>
   void AddField(const Number&) {
     static_assert(std::is_scalar_v<Number>, "OperationBytes needs an overload for a field of this type");

@@ -29,6 +29,15 @@ constexpr size_t kElementBytesMin<MirroredZnode> = 14;
 constexpr tree::Error kAllErrors[] = {SYNOD_OPERATION_ERRORS(SYNOD_ROW)};
 #undef SYNOD_ROW
 
+// The fields of a Stat in the order of the log format.
+void ForEachStatField(auto& stat, auto&& function) {
+  auto& [czxid, mzxid, pzxid, ctime_ms, mtime_ms, version, cversion, aversion, ephemeral_owner, data_length,
+         num_children] = stat;
+  const auto visit = [&function](auto&... fields) { (function(fields), ...); };
+  visit(czxid, mzxid, pzxid, ctime_ms, mtime_ms, version, cversion, aversion, ephemeral_owner, data_length,
+        num_children);
+}
+
 // ---- writing ----
 
 // 0 is null, n + 1 is n bytes.
@@ -84,6 +93,9 @@ class FieldWriter {
   void Write(const std::optional<MirrorPosition>* position) {
     out_->Bool(position->has_value());
     if (*position) Write(&**position);
+  }
+  void Write(const tree::Stat* stat) {
+    ForEachStatField(*stat, [this](const auto& field) { this->Write(&field); });
   }
   void Write(const Compare* compare) { WriteFields(*compare); }
   void Write(const MirroredSession* session) { WriteFields(*session); }
@@ -217,6 +229,9 @@ class FieldReader {
   void Read(std::optional<MirrorPosition>* position) {
     position->reset();
     if (in_->Bool()) Read(&position->emplace());
+  }
+  void Read(tree::Stat* stat) {
+    ForEachStatField(*stat, [this](auto& field) { this->Read(&field); });
   }
   void Read(Compare* compare) { ReadFields(compare); }
   void Read(MirroredSession* session) { ReadFields(session); }

@@ -127,6 +127,10 @@ class DataTree {
   // node below whose children would go) and kTooLarge (paths).
   Error DeleteTree(const ChangeContext& context, std::string_view path, int32_t version, uint64_t max_nodes,
                    bool partial, TreeDeleted* result, uint64_t max_path_bytes = UINT64_MAX);
+  // As DeleteTree of any version and not partial, but needs DELETE on every znode of the subtree, as ClickHouse Keeper
+  // does.
+  Error RemoveRecursive(const ChangeContext& context, std::string_view path, uint64_t max_nodes,
+                        uint64_t max_path_bytes, TreeDeleted* result);
   // Deletes ephemerals of `owner`, `max_nodes` at most, the oldest first (by czxid, then path), until their paths have
   // taken `max_path_bytes`. True: none is left.
   bool DeleteEphemerals(const ChangeContext& context, SessionId owner, size_t max_nodes,

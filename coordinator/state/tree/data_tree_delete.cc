@@ -42,6 +42,17 @@ Error DataTree::DeleteTree(const ChangeContext& context, std::string_view path, 
   return Error::kOk;
 }
 
+Error DataTree::RemoveRecursive(const ChangeContext& context, std::string_view path, uint64_t max_nodes,
+                                uint64_t max_path_bytes, TreeDeleted* result) {
+  Handle top;
+  if (Error error = impl_->table.LookupToDelete(context.caller, path, -1, &top); error != Error::kOk) return error;
+  if (impl_->table.store().descendants(top) >= max_nodes) return Error::kTooLarge;
+  for (Handle node = top; node != kNoHandle; node = impl_->table.store().NextInOrder(node, top, false)) {
+    if (!impl_->table.Allows(context.caller, node, access::kDelete)) return Error::kNoAuth;
+  }
+  return DeleteTree(context, path, -1, max_nodes, /*partial=*/false, result, max_path_bytes);
+}
+
 bool DataTree::DeleteEphemerals(const ChangeContext& context, SessionId owner, size_t max_nodes,
                                 uint64_t max_path_bytes) {
   uint64_t path_bytes = 0;

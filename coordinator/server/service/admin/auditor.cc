@@ -53,7 +53,7 @@ void AuditTreeOperation(const Op& op, const OpResult& result, tree::Error error,
   const bool done = error == tree::Error::kOk && record.result == audit::Result::kSuccess;
   record.operation = Op::kTraits.name;
   record.resource = op.path;
-  if constexpr (std::is_same_v<Op, CheckOp>) {
+  if constexpr (statemachine::CheckOperation<Op>) {
     if (error != tree::Error::kNoAuth) return;
   } else if constexpr (std::is_same_v<Op, CreateOp>) {
     if (done && !result.path.empty()) record.resource = result.path;
@@ -67,6 +67,13 @@ void AuditTreeOperation(const Op& op, const OpResult& result, tree::Error error,
   } else if constexpr (std::is_same_v<Op, SetAclOp>) {
     AddAuditDetail(AuditedAcl(op.acl), &record);
   } else if constexpr (std::is_same_v<Op, DeleteTreeOp>) {
+    if (done) AddAuditDetail(absl::StrCat(result.deleted, " znodes"), &record);
+  } else if constexpr (std::is_same_v<Op, TryRemoveOp>) {
+    if (done && result.deleted == 0) return;
+    record.operation = DeleteOp::kTraits.name;
+  } else if constexpr (std::is_same_v<Op, RemoveRecursiveOp>) {
+    if (done && result.deleted == 0) return;
+    record.operation = DeleteTreeOp::kTraits.name;
     if (done) AddAuditDetail(absl::StrCat(result.deleted, " znodes"), &record);
   }
   SetAuditResult(error, &record);
