@@ -2,6 +2,8 @@
 # Benchmarks a whole cluster on this machine and prints the results. See docs/internals/benchmarks.md.
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
 #       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
+#   scripts/bench.sh etcd [--rows LIST] [--rounds N] [--keys N] [--only etcd|synod] [--help]
+#       compares Synod with etcd 3.7, each through its own gRPC client. It needs go, which builds etcd
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
 #       measures the brokers: throughput, latency, keyed and sustained loads, offset commits, transactions, idle cost and failover; and beside Apache Kafka 4
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
@@ -32,6 +34,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
+  etcd) programs=(synod-coordinator grpc_load) ;;
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver slow_sync) ;;
   console) programs=(synod-coordinator synod-broker) ;;
   links) programs=(synod-coordinator synod-broker synod) ;;

@@ -9,6 +9,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2]))
 APACHE_KAFKA: Any = importlib.import_module("tests.harness.apache_kafka")
 COORDINATOR_CLIENTS: Any = importlib.import_module("tests.harness.coordinator_clients")
 KAFKA_WIRE: Any = importlib.import_module("tests.harness.kafka_wire")
+REGISTRIES: Any = importlib.import_module("tests.harness.registries")
 WIRE: Any = importlib.import_module("tests.harness.wire")
 ZOOKEEPERS: Any = importlib.import_module("tests.harness.zookeepers")
 

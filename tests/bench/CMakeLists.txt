@@ -16,6 +16,10 @@ add_subdirectory(zookeeper)
 add_executable(bare_server EXCLUDE_FROM_ALL floor/bare_server.cc measure.cc)
 target_link_libraries(bare_server PRIVATE synod_flags absl::strings absl::str_format)
 
+# Load through the client library: scripts/bench.sh etcd.
+add_executable(grpc_load EXCLUDE_FROM_ALL grpc_load.cc measure.cc)
+target_link_libraries(grpc_load PRIVATE coordinator_client synod_flags)
+
 # Load by Kafka's protocol: scripts/bench.sh kafka.
 add_subdirectory(kafka)
 add_library(slow_sync MODULE EXCLUDE_FROM_ALL slow_sync.cc)

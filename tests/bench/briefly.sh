@@ -12,6 +12,7 @@ for benchmark in zookeeper kafka tls sizing disks; do
   run scripts/bench.sh "$benchmark" --quick
 done
 run scripts/bench.sh threads --rounds 1 --seconds 1 --warm-up 1
+run scripts/bench.sh etcd --rounds 1 --seconds 1 --keys 10000
 run scripts/bench.sh backup --znodes 10000 --rounds 1 --seconds 1
 run scripts/bench.sh import --znodes 10000 --rounds 1
 run scripts/bench.sh accounting --rounds 1 --seconds 1
