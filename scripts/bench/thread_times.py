@@ -24,6 +24,7 @@ class Usage:
     total: float
     busiest: float
     busiest_name: str
+    busiest_id: int
     loop: float  # the busiest main thread
 
 
@@ -33,6 +34,7 @@ class Measurement:
     rate: float
     usage: Usage
     p99_ms: float | None = None
+    batch: float | None = None  # writes in an entry of Synod's log, or in a flush of ZooKeeper's
 
 
 def read(path: str) -> str:
@@ -83,4 +85,4 @@ def usage(first: Sample, last: Sample) -> Usage:
     busiest = max(spent, key=spent.__getitem__)
     name = "main thread" if busiest[0] == busiest[1] else last.threads[busiest][0]
     return Usage(elapsed=last.taken - first.taken, total=(last.total_ns - first.total_ns) / 1e9 - compiling, busiest=spent[busiest],
-                 busiest_name=name, loop=max(seconds for (pid, tid), seconds in spent.items() if pid == tid))
+                 busiest_name=name, busiest_id=busiest[1], loop=max(seconds for (pid, tid), seconds in spent.items() if pid == tid))

@@ -28,9 +28,11 @@ class Row(NamedTuple):
     rate_unit: str = "MB/s"
     time_unit: str = "ms/MB"
     per_second: float = 1e3  # units of time
+    saturated: bool = False  # needs servers of its own, because only root could restore a thread's priority
 
 
 ROWS = {"mixed": Row(0, "/s", "us/op", 1e6), "sessions": Row(0, "/s", "us/op", 1e6), "watchers": Row(0, "/s", "us/watch", 1e6),
+        "saturated": Row(0, "/s", "us/op", 1e6, saturated=True),
         "produce_tls": Row(1), "consume_tls": Row(1), "produce": Row(1), "consume": Row(1), "quiet": Row(1),
         "replicated": Row(3), "java": Row(3)}
 SYSTEMS = ["peer", "old", "single", "threads"]
@@ -50,6 +52,7 @@ def figures(row: str, rounds: list[Measurement]) -> dict[str, list[float]]:
             "busiest": [each.usage.busiest * scale / each.units for each in rounds],
             "loop": [each.usage.loop * scale / each.units for each in rounds],
             "ceiling": [each.units / each.usage.busiest for each in rounds],
+            "batch": [each.batch for each in rounds if each.batch is not None],
             "p99": [each.p99_ms for each in rounds if each.p99_ms is not None]}
 
 
@@ -60,7 +63,7 @@ def cells(row: str, system: str, rounds: list[Measurement]) -> dict[str, str]:
             "all threads": TABLE.cell(values["total"], cpu), "busiest thread": TABLE.cell(values["busiest"], cpu),
             "its name": statistics.mode(each.usage.busiest_name for each in rounds),
             "loop": TABLE.cell([] if system == "peer" else values["loop"], cpu), "derived ceiling": TABLE.cell(values["ceiling"], rate),
-            "quiet p99": TABLE.cell(values["p99"], "ms")}
+            "log batch": TABLE.cell(values["batch"], "writes"), "quiet p99": TABLE.cell(values["p99"], "ms")}
 
 
 def ratios(row: str, results: Results) -> dict[str, str]:
@@ -81,6 +84,7 @@ def report(results: Results) -> None:
     rows = [row for row in ROWS if any((row, system) in results for system in SYSTEMS)]
     print_filled_columns([cells(row, system, results[row, system]) for row in rows for system in SYSTEMS if (row, system) in results])
     print("\nThe derived ceiling is 1 / the busiest thread's time. It is not a measured rate.")
+    print("A log batch is an entry of Synod's log, or a flush of ZooKeeper's.")
     print_filled_columns([ratios(row, results) for row in rows])
 
 
@@ -156,8 +160,12 @@ def main() -> None:
         print(f"{os.cpu_count()} cores, data on {MACHINE.file_system(options.data)}, "
               f"fdatasync of 200 B {MACHINE.sync_probe(options.data):.0f} us", flush=True)
         try:
-            for brokers in sorted({ROWS[row].brokers for row in options.rows}):
-                measure(options, [row for row in ROWS if row in options.rows and ROWS[row].brokers == brokers], results, raw)
+            by_servers = defaultdict(list)
+            for row in ROWS:
+                if row in options.rows:
+                    by_servers[ROWS[row].brokers, ROWS[row].saturated].append(row)
+            for rows in by_servers.values():
+                measure(options, rows, results, raw)
         finally:
             if results:  # also after a failure
                 report(results)

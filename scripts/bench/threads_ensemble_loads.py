@@ -1,17 +1,20 @@
 """The loads of `scripts/bench.sh threads` that use ZooKeeper's protocol."""
 import json
 import math
+import os
 import re
 import subprocess
+import urllib.request
 from typing import Any
 
 from machine import BenchError
 from thread_times import SAMPLE_SECONDS, Measurement, Meter, Sample, usage
 from tls import ENSEMBLES, commas, run
 
-SESSIONS = {"mixed": 200, "sessions": 200, "watchers": 3000}
+SESSIONS = {"mixed": 200, "sessions": 200, "saturated": 200, "watchers": 3000}
 # The samples at both ends of a run are dropped.
 MARGIN_SECONDS = 3 * SAMPLE_SECONDS
+LOWEST_PRIORITY = 19
 
 
 class EnsembleLoads:
@@ -21,6 +24,7 @@ class EnsembleLoads:
     def __init__(self, ensemble: Any, generator: str) -> None:
         self.pids: list[int] = ensemble.pids
         self._ports: list[int] = ensemble.ports
+        self._ensemble = ensemble
         self._generator = generator
         self._watch_round_seconds = 0.15  # until one has been timed
 
@@ -29,10 +33,14 @@ class EnsembleLoads:
         if row == "watchers":
             # Setting the watches takes at least as long as firing them.
             self._watch_round_seconds = 2 * result["milliseconds"] / 1000
+        if row == "saturated":
+            # All other threads now wait for the busiest one, as they would on a machine with many cores.
+            os.setpriority(os.PRIO_PROCESS, self.measure(row, 2).usage.busiest_id, LOWEST_PRIORITY)
 
     def measure(self, row: str, seconds: float) -> Measurement:
         meter = Meter(self.pids)
         steady: list[tuple[Sample, int]] = []
+        written = None if row == "watchers" else self._written()
         with subprocess.Popen(self._command(row, seconds + MARGIN_SECONDS), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                               preexec_fn=ENSEMBLES.die_with_parent) as generator:
             while True:
@@ -55,7 +63,23 @@ class EnsembleLoads:
             raise BenchError(f"{row}: the servers counted {requests} requests in most of a run in which {answered} were answered")
         if row == "watchers":
             self._watch_round_seconds = used.elapsed * SESSIONS[row] / requests
-        return Measurement(requests, requests / used.elapsed, used)
+        batch = None
+        if written:
+            writes, batches = self._written()
+            batch = (writes - written[0]) / (batches - written[1])
+        return Measurement(requests, requests / used.elapsed, used, batch=batch)
+
+    def _written(self) -> tuple[float, float]:
+        """The leader's writes so far, and the batches that they were logged in."""
+        leader = self._ensemble.leader()
+        if isinstance(self._ensemble, ENSEMBLES.ZooKeeper):
+            text = ENSEMBLES.ask(self._ports[leader], "mntr", 10)
+            names = ("zk_sum_sync_processor_batch_size", "zk_cnt_sync_processor_batch_size")
+        else:
+            with urllib.request.urlopen(f"http://127.0.0.1:{self._ensemble.admin_ports[leader]}/metrics", timeout=10) as response:
+                text, names = response.read().decode(), ("synod_commands_applied", "synod_applied_index")
+        values = dict(re.findall(r"^(\w+)\s(\S+)$", text, re.MULTILINE))
+        return float(values[names[0]]), float(values[names[1]])
 
     def _command(self, row: str, seconds: float) -> list[str]:
         if row == "watchers":
