@@ -10,6 +10,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/access/address_range.h"
 #include "coordinator/access/external_schemes.h"
 #include "coordinator/base/utf8.h"
 
@@ -171,6 +172,28 @@ bool InNetwork(std::string_view id, std::string_view acl_id) {
   return (a[whole] & mask) == (b[whole] & mask);
 }
 
+// RFC 5952: the first longest run of two or more zero groups becomes "::".
+std::string Ipv6Text(const Address& address) {
+  std::string text = ":";
+  for (size_t i = 0; i < 16; i += 2)
+    absl::StrAppend(&text, absl::Hex(address.bytes[i] << 8 | address.bytes[i + 1]), ":");
+  for (std::string_view run = ":0:0:0:0:0:0:0:0:"; run.size() > 3; run.remove_suffix(2)) {
+    const size_t at = text.find(run);
+    if (at == std::string::npos) continue;
+    text.replace(at, run.size(), "::");
+    break;
+  }
+  if (!text.ends_with("::")) text.pop_back();
+  return text.starts_with("::") ? text : text.substr(1);
+}
+
+std::string RangeText(Address address, size_t bits) {
+  auto& b = address.bytes;
+  for (size_t i = bits / 8; i < address.size; ++i) b[i] &= static_cast<uint8_t>(i == bits / 8 ? 0xff00 >> bits % 8 : 0);
+  return absl::StrCat(address.size == 4 ? absl::StrCat(+b[0], ".", +b[1], ".", +b[2], ".", +b[3]) : Ipv6Text(address),
+                      "/", bits);
+}
+
 std::optional<IdentitySet> AcceptsAnything(std::string_view) { return IdentitySet{}; }
 
 // ---- digest ----
@@ -230,6 +253,16 @@ std::string DigestId(std::string_view user_and_password) {
       absl::Base64Escape(absl::string_view(reinterpret_cast<const char*>(hash.data()), hash.size()));
   // A client may send any bytes; an identity is shown to clients that take only text, and ZooKeeper makes it one, too.
   return AsUtf8(User(user_and_password)) + ":" + base64;
+}
+
+std::optional<std::string> CanonicalRange(std::string_view range) {
+  const std::optional<Network> network = ParseNetwork(range);
+  return network ? std::optional(RangeText(network->address, network->bits)) : std::nullopt;
+}
+
+std::optional<std::string> RangeAround(std::string_view address, size_t bits) {
+  const std::optional<Address> parsed = ParseAddress(address);
+  return parsed && bits <= parsed->size * 8 ? std::optional(RangeText(*parsed, bits)) : std::nullopt;
 }
 
 std::optional<Identity> IpIdentity(std::string_view address) {

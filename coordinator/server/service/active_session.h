@@ -148,6 +148,13 @@ struct FlowShare {
   bool paused = false;  // the listener was told to stop reading
 };
 
+// Whether requests of the session wait for their tenant's rate (L17). Changed only by RateGate.
+struct SessionDelay {
+  uint64_t waiter = 0;      // its number in the gate; 0: none waits
+  bool full = false;        // so many wait that the client is not read
+  uint8_t login_steps = 0;  // that passed free of charge
+};
+
 // What the read at the front of the queue waits for (L12). Changed only by ReadTurns. While the state is not kNone, no
 // write of the queue has been sent.
 struct ReadTurn {
@@ -168,6 +175,7 @@ struct ActiveSession {
   OrderedPings pings = {};
   ReadTurn turn = {};
   FlowShare flow = {};
+  SessionDelay delay = {};
   bool has_watches = false;  // stays set when they fire
 
   bool read_only() const { return std::holds_alternative<ReadOnlySession>(kind); }

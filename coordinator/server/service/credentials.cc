@@ -1,9 +1,12 @@
 #include "coordinator/server/service/credentials.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "coordinator/access/schemes.h"
+#include "coordinator/access/tenant_limits.h"
 
 namespace synod::service {
 
@@ -33,6 +36,19 @@ std::optional<access::IdentitySet> IdentitiesOf(const std::vector<Credential>& c
   return identities;
 }
 
+void RefuseAfterFailedAuthentication(std::vector<Request>* requests) {
+  bool failed = false;
+  for (Request& request : *requests) {
+    if (!failed) {
+      const auto* authenticate = std::get_if<Authenticate>(&request.operation);
+      failed = authenticate != nullptr && !Prove(authenticate->credential);
+    } else if (!std::holds_alternative<CloseSession>(request.operation)) {
+      request.operation = Unintelligible{tree::Error::kNoAuth, IsWrite(request.operation),
+                                         "not executed, because an earlier Authenticate of the same message failed"};
+    }
+  }
+}
+
 std::vector<Credential> CertificateCredentials(const access::Policy& policy, const std::string& subject) {
   if (subject.empty()) return {};
   return {{"x509", "", policy.Establish({"x509", subject})}};
@@ -46,6 +62,12 @@ access::IdentitySet Displayed(const access::IdentitySet& identities, std::string
   }
   if (access::IsSuper(identities, super_digest)) access::Insert({"super", ""}, &shown);
   return shown;
+}
+
+bool HasBrokerMark(const std::vector<Credential>& credentials) {
+  return std::any_of(credentials.begin(), credentials.end(), [](const Credential& credential) {
+    return credential.scheme == access::kBrokerMarkScheme && credential.credential == access::kBrokerMark;
+  });
 }
 
 }  // namespace synod::service

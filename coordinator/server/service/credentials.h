@@ -24,6 +24,10 @@ std::optional<access::IdentitySet> Prove(const Credential& credential);
 // they prove more than kMaxIdentities.
 std::optional<access::IdentitySet> IdentitiesOf(const std::vector<Credential>& credentials, std::string_view address);
 
+// For the requests of one gRPC message, which the client sent without seeing their replies: replaces those after an
+// Authenticate that Prove refuses with refusals (kNoAuth), except for CloseSession. Writes keep their numbers.
+void RefuseAfterFailedAuthentication(std::vector<Request>* requests);
+
 // The credential of a verified client certificate with this subject (A8); none if the subject is empty. It is refused
 // if the subject is too long for an identity.
 std::vector<Credential> CertificateCredentials(const access::Policy& policy, const std::string& subject);
@@ -31,5 +35,8 @@ std::vector<Credential> CertificateCredentials(const access::Policy& policy, con
 // What whoAmI shows (specs: ZooKeeper protocol, 7.4): of a digest the user alone, "super" for who bypasses every check,
 // each once.
 access::IdentitySet Displayed(const access::IdentitySet& identities, std::string_view super_digest);
+
+// Whether the client says that it is a broker (access::kBrokerMark).
+bool HasBrokerMark(const std::vector<Credential>& credentials);
 
 }  // namespace synod::service

@@ -13,13 +13,25 @@ void FlowControl::Update(ClientConnection& connection) {
   ActiveSession& session = connection.session();
   if (!session.queue.empty()) deps_.connections.ScheduleSweep(connection);
   SetShare(session.flow, session.queue.size(), session.queue.bytes());
+  connection.shares().request_bytes.Set(session.flow.bytes);
   if (UpdateBudget()) return UpdateAll();
-  const bool pause = ExceedsOwnLimits(session) || (!session.read_only() && (node_queue_full_ || over_budget_));
+  const bool pause = Congested(connection) || session.delay.full;
   if (pause != session.flow.paused) SetPaused(connection, pause);
 }
 
 void FlowControl::UpdateAll() {
   deps_.connections.ForEachSession([this](ClientConnection& connection) { Update(connection); });
+}
+
+void FlowControl::OnDelayChanged(ClientConnection& connection) {
+  UpdateStanding(connection.session());
+  Update(connection);
+}
+
+bool FlowControl::Congested(ClientConnection& connection) const {
+  const ActiveSession& session = connection.session();
+  return ExceedsOwnLimits(session) || HoldsTooMuch(connection) ||
+         (!session.read_only() && (node_queue_full_ || over_budget_));
 }
 
 void FlowControl::Release(ActiveSession& session) {
@@ -69,6 +81,14 @@ bool FlowControl::UpdateBudget() {
   return true;
 }
 
+// L14: the largest holders are paused before the budget is used up. Each answer brings an Update that may resume it.
+bool FlowControl::HoldsTooMuch(ClientConnection& connection) const {
+  if (deps_.request_bytes.HasRoom(connection.shares().request_bytes, SharedResource::Claim::kSession, 0)) return false;
+  const ActiveSession& session = connection.session();
+  // S3: the confirmation that lifts the reply cap must be read.
+  return !session.queue.empty() && (session.read_only() || !session.if_replicated()->capped_since);
+}
+
 // The server's request limit is divided among the busy connections. A paused one resumes at half of its limits.
 bool FlowControl::ExceedsOwnLimits(const ActiveSession& session) const {
   constexpr uint64_t kShareMin = 4;
@@ -82,11 +102,17 @@ bool FlowControl::ExceedsOwnLimits(const ActiveSession& session) const {
          session.pings.too_many();
 }
 
+// The pings of a paused client are not read, and a delayed one may be waiting for its reply. Both count as alive while
+// their connection is open.
+void FlowControl::UpdateStanding(ActiveSession& session) {
+  if (session.read_only()) return;
+  deps_.liveness.SetStanding(session.replicated().liveness, session.flow.paused || session.delay.waiter != 0);
+}
+
 void FlowControl::SetPaused(ClientConnection& connection, bool paused) {
   ActiveSession& session = connection.session();
   session.flow.paused = paused;
-  // The pings of a paused client are not read, so it counts as alive while its connection is open.
-  if (!session.read_only()) deps_.liveness.SetStanding(session.replicated().liveness, paused);
+  UpdateStanding(session);
   if (paused) {
     ++paused_;
     ++deps_.metrics.counters().flow_pauses;
@@ -112,6 +138,7 @@ void FlowControl::CheckInvariants(uint64_t call_bytes) const {
   });
   SYNOD_CHECK_EQ(requests, requests_);
   SYNOD_CHECK_EQ(bytes, bytes_);
+  SYNOD_CHECK_EQ(bytes, deps_.request_bytes.used());
   SYNOD_CHECK_EQ(busy, busy_);
   SYNOD_CHECK_EQ(paused, paused_);
 }

@@ -9,9 +9,10 @@
 
 namespace synod::service {
 
-// A connection is paused while it exceeds its own limits. All connections but the read-only ones are paused while the
-// node's queue is full or the unanswered requests exceed the server's memory budget.
-// Invariant: each total is the sum of the FlowShares of the open connections; the bytes also include the unary calls.
+// A connection is paused while it exceeds its own limits, or holds much of a budget that runs short. All connections
+// but the read-only ones are paused while the node's queue is full or the unanswered requests exceed the server's
+// memory budget. Invariant: each total is the sum of the FlowShares of the open connections; the bytes also include the
+// unary calls.
 class FlowControl {
  public:
   struct Dependencies {
@@ -19,12 +20,17 @@ class FlowControl {
     ServiceMetrics& metrics;
     ConnectionTable& connections;
     Liveness& liveness;
+    const SharedResource& request_bytes;
   };
   explicit FlowControl(const Dependencies& deps) : deps_(deps) {}
 
   // Call after a session's queue has changed. Does nothing for a closed connection.
   void Update(ClientConnection& connection);
   void UpdateAll();
+  // Call after the session's SessionDelay has changed.
+  void OnDelayChanged(ClientConnection& connection);
+  // Whether the session may take no more requests, whatever its tenant's rate.
+  bool Congested(ClientConnection& connection) const;
   // Call after the session's connection has left the table.
   void Release(ActiveSession& session);
 
@@ -49,7 +55,9 @@ class FlowControl {
   void SetShare(FlowShare& share, uint64_t requests, uint64_t bytes);
   // Returns whether over_budget() changed.
   bool UpdateBudget();
+  bool HoldsTooMuch(ClientConnection& connection) const;
   bool ExceedsOwnLimits(const ActiveSession& session) const;
+  void UpdateStanding(ActiveSession& session);
   void SetPaused(ClientConnection& connection, bool paused);
 
   const Dependencies deps_;

@@ -17,6 +17,8 @@
 #include "coordinator/server/service/apply_dispatcher.h"
 #include "coordinator/server/service/leader/liveness_exchange.h"
 #include "coordinator/server/service/random_number.h"
+#include "coordinator/server/service/tenants/limit_changes.h"
+#include "coordinator/server/service/tenants/rate_gate.h"
 
 namespace synod::service {
 namespace {
@@ -34,26 +36,22 @@ Liveness::Options LivenessOptions(const ServiceConfig& config, uint64_t incarnat
   return options;
 }
 
-WatchStreams::Options StreamOptions(const ServiceConfig& config) {
-  WatchStreams::Options options;
-  options.max_streams = config.max_watch_streams;
-  options.table_bytes_max = config.watch_bytes_max;
-  return options;
-}
-
 }  // namespace
 
 // A part depends only on parts declared before it, and none knows Impl. The one call in the other direction is the
 // callback by which ReadTurns announces a turn.
 struct Service::Impl {
   Impl(ServiceConfig service_config, ServiceDependencies dependencies)
-      : config(std::move(service_config)), host(std::move(dependencies)) {}
+      : config(std::move(service_config)), host(std::move(dependencies)) {
+    tenants.CountEphemeralsWith([this](std::string_view tenant) { return state.EphemeralsOfTenant(tenant); });
+  }
 
   void ScheduleTick(absl::Duration last_expiry, absl::Duration last_sweep);
   void Sweep(absl::Duration now);
   void DisconnectAfterRemoval(absl::Duration now);
   void UpdateRefusal(const node::NodeStatus& status);
   void FollowMigration();
+  void FollowLimits();
   void AnnounceRoster(const node::NodeStatus& status);
   void OnLeaderLost(absl::Duration now);
   void OnReadTurn(const ReadScheduler::Reader& reader);
@@ -69,16 +67,18 @@ struct Service::Impl {
   LoadMeter load{config.load_accounting, clock.Monotonic()};
   MigrationGate migration{{config, state}};
   MigrationPhase migration_phase = MigrationPhase::kNone;  // as FollowMigration last saw it
+  TenantTable tenants{config.policy, clock};
+  ServerResources resources{config};
   ConnectionTable connections;
   Liveness liveness{LivenessOptions(config, incarnation)};
-  FlowControl flow{{config, metrics, connections, liveness}};
+  FlowControl flow{{config, metrics, connections, liveness, resources.request_bytes}};
   LeaderChannel leader{{incarnation, scope, metrics, liveness, flow}};
   Auditor auditor{{host, state, leader}};
   QuorumMonitor quorum{{config, state, leader}};
-  WatchStreams streams{StreamOptions(config), host.loop, &clock, &state, &metrics.counters(), &load};
-  SessionWatches watches{{config, state, metrics, load, connections, streams}};
+  WatchStreams streams{{}, host.loop, &clock, &state, &metrics.counters(), &load, &resources, &tenants};
+  SessionWatches watches{{config, state, metrics, load, connections, resources.watch_bytes}};
   ConnectionLifecycle lifecycle{
-      {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration}};
+      {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration, resources}};
   WriteEncoder encoder{{config, state, metrics}};
   ReadTurns turns{{config, host, scope}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
   SessionResponder responder{{state, metrics, load, quorum, watches, lifecycle, turns, auditor}};
@@ -87,8 +87,10 @@ struct Service::Impl {
       {config, clock, state, metrics, connections, liveness, flow, leader, lifecycle, turns, responder, writer}};
   WatchRestorer restorer{{*host.loop, state, scope, metrics, connections, watches, lifecycle, turns, pipeline}};
   Handshake handshake{{config, host, state, metrics, connections, liveness, flow, leader, quorum, lifecycle, restorer,
-                       auditor, migration}};
-  UnaryCalls calls{{config, clock, state, metrics, load, flow, leader, quorum, encoder, turns, auditor, migration}};
+                       auditor, migration, tenants}};
+  UnaryCalls calls{
+      {config, clock, state, metrics, load, flow, leader, quorum, encoder, turns, auditor, migration, resources}};
+  RateGate rates{{config, host, scope, connections, tenants, flow, lifecycle, responder, pipeline, calls}};
   LeaderTasks leader_tasks{{config, clock, state, metrics, leader, migration}};
   LivenessExchange exchange{{clock, connections, liveness, leader, lifecycle, pipeline, leader_tasks}};
   ConnectionDispatcher all_connections{{connections, leader, pipeline, handshake}};
@@ -99,6 +101,7 @@ struct Service::Impl {
   RosterChanges roster_changes{{config, clock, state, connections, leader, host, scope}};
   MirrorCalls mirror_calls{{config, clock, state, leader, migration}};
   ForcedExpiries expiries{{config, clock, state, leader, migration}};
+  LimitChanges limit_changes{{config, clock, leader, tenants}};
   TreeScans scans{{*host.loop, state, scope}};
   InspectionLink link{leader};
   Inspector inspector{{clock, state, load, connections, streams, watches, expiries, scans, link}};
@@ -141,6 +144,8 @@ void Service::Impl::Sweep(absl::Duration now) {
   roster_changes.Sweep(now);
   mirror_calls.Sweep(now);
   expiries.Advance();
+  limit_changes.Sweep(now);
+  tenants.Sweep(now);
   load.Advance(now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));
@@ -199,6 +204,10 @@ void Service::Impl::FollowMigration() {
   host.loop->Post(scope.Bind([this] { handshake.ResumeHeld(clock.Monotonic()); }));
 }
 
+void Service::Impl::FollowLimits() {
+  if (!tenants.Has(state.settings().tenant_limits)) rates.SetLimits(state.settings().tenant_limits);
+}
+
 void Service::Impl::AnnounceRoster(const node::NodeStatus& status) {
   const Zxid revision = status.roster.state.revision;
   if (std::exchange(roster_announced, revision) == revision || !host.on_roster) return;
@@ -209,6 +218,7 @@ void Service::Impl::OnLeaderLost(absl::Duration now) {
   leader.MarkUnavailable(now);
   calls.OnLeaderChanged(now);
   mirror_calls.FailSubmitted("the leader changed");
+  limit_changes.FailSubmitted();
 }
 
 void Service::Impl::OnReadTurn(const ReadScheduler::Reader& reader) {
@@ -228,6 +238,7 @@ void Service::Start(NodePort* node) {
   impl_->leader.Start(node, now);
   impl_->UpdateRefusal(node->Status());
   impl_->FollowMigration();
+  impl_->FollowLimits();
   impl_->ScheduleTick(now, now);
 }
 
@@ -241,6 +252,8 @@ void Service::Stop() {
   impl_->roster_changes.FailAllForShutdown();
   impl_->mirror_calls.FailAllForShutdown();
   impl_->expiries.FailAllForShutdown();
+  impl_->limit_changes.FailAllForShutdown();
+  impl_->rates.Stop();
   impl_->scans.Stop();
   impl_->scope.Cancel();
 }
@@ -249,22 +262,28 @@ void Service::CheckInvariants() const {
   impl_->connections.CheckInvariants();
   impl_->flow.CheckInvariants(impl_->calls.SumBytes());
   impl_->quorum.CheckInvariants();
+  impl_->tenants.CheckInvariants();
+  impl_->rates.CheckInvariants();
+  impl_->watches.CheckInvariants();
+  impl_->state.CheckInvariants();
+  for (const SharedResource* resource : impl_->resources.All()) resource->CheckInvariants();
 }
 
 // ---- listeners ----
 
 audit::Sink* Service::audit() const { return impl_->host.audit; }
+const statemachine::StateMachine& Service::state() const { return *impl_->host.state_machine; }
 ConnectionId Service::Open(Connection* connection, const ConnectionOptions& options) {
   return impl_->lifecycle.Open(connection, options);
 }
 void Service::Connect(ConnectionId id, ConnectRequest request) { impl_->handshake.Connect(id, std::move(request)); }
 void Service::Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
-  impl_->pipeline.Submit(id, requests, confirmed_below);
+  impl_->rates.Submit(id, requests, confirmed_below);
 }
 void Service::Ping(ConnectionId id, uint64_t ping) { impl_->pipeline.Ping(id, ping); }
 void Service::ConnectionClosed(ConnectionId id, bool by_peer) { impl_->lifecycle.OnDisconnected(id, by_peer); }
 void Service::ContinueReplay(ConnectionId id) { impl_->restorer.Continue(id); }
-void Service::Call(CallRequest call, CallDone done) { impl_->calls.Start(std::move(call), std::move(done)); }
+void Service::Call(CallRequest call, CallDone done) { impl_->rates.Call(std::move(call), std::move(done)); }
 
 WatchStreamId Service::OpenWatch(WatchStream* stream, WatchStreamRequest request) {
   const bool running = impl_->leader.running();
@@ -296,6 +315,15 @@ DigestStatus Service::Digest() const { return impl_->reporter.Digest(); }
 std::vector<SessionStatus> Service::Sessions() const { return impl_->reporter.Sessions(); }
 std::vector<EphemeralsOfSession> Service::Ephemerals() const { return impl_->reporter.Ephemerals(); }
 std::vector<WatchesOfSession> Service::Watches() const { return impl_->watches.List(); }
+std::vector<ResourceStatus> Service::SharedResources() const {
+  std::vector<ResourceStatus> all;
+  for (const SharedResource* resource : impl_->resources.All()) {
+    ResourceStatus& status = all.emplace_back(resource->Status());
+    if (status.scarce && resource == &impl_->resources.watch_bytes)
+      status.largest_session = impl_->watches.LargestOf(status.largest_address);
+  }
+  return all;
+}
 void Service::ResetStats() { impl_->metrics.Reset(); }
 void Service::TransferLeadership(ServerId target, absl::AnyInvocable<void(absl::StatusOr<ServerId>)> done) {
   impl_->admin.TransferLeadership(target, std::move(done));
@@ -304,6 +332,10 @@ void Service::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<SnapshotDone>)
   impl_->admin.TakeSnapshot(std::move(done));
 }
 Inspection& Service::inspection() { return impl_->inspector; }
+const TenantTable& Service::tenants() const { return impl_->tenants; }
+void Service::ChangeLimits(const access::LimitChange& change, absl::AnyInvocable<void(absl::Status)> done) {
+  impl_->limit_changes.Start(change, std::move(done));
+}
 
 // ---- node::NodeObserver ----
 
@@ -338,6 +370,7 @@ void Service::OnResubmit() {
   impl_->roster_changes.OnLeaderAvailable();
   impl_->mirror_calls.FailSubmitted("the connection to the leader changed");
   impl_->mirror_calls.Sweep(now);
+  impl_->limit_changes.FailSubmitted();
   impl_->expiries.OnLeaderAvailable();
   impl_->calls.CheckTimeouts(now);  // retries the failed read barriers
   impl_->leader.ReportLiveness(now);
@@ -360,11 +393,23 @@ void Service::OnQueueDrained() {
   if (!impl_->flow.node_queue_full()) impl_->flow.UpdateAll();
 }
 
+// D9. Clients are disconnected as at a shutdown, and so are those that an earlier refusal has spared.
+void Service::OnStateUnloaded() {
+  if (!impl_->leader.running()) return;
+  const node::NodeStatus status = impl_->leader.node().Status();
+  impl_->leader.set_refusal(status.refusal);
+  impl_->lifecycle.CloseAll(CloseReason::kShutdown);
+  impl_->streams.EndAll(WatchEnd::kShutdown);
+  impl_->calls.FailAll(status.refusal);
+}
+
 // ---- statemachine::ApplyObserver ----
 
 void Service::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                         const std::vector<tree::Event>& events) {
   impl_->FollowMigration();
+  impl_->limit_changes.OnCommand(command, outcome);
+  impl_->FollowLimits();
   impl_->auditor.OnCommand(command, outcome, events);
   impl_->applied.OnCommand(command, outcome, events);
   impl_->roster_changes.OnCommand(command, outcome);
@@ -382,10 +427,13 @@ void Service::OnSessionEnded(SessionId session, bool expired) {
 }
 void Service::OnInstalled() {
   impl_->FollowMigration();
+  impl_->limit_changes.FailSubmitted();
+  impl_->FollowLimits();
   impl_->auditor.OnInstalled();
   impl_->applied.OnInstalled();
   impl_->roster_changes.OnSnapshotInstalled();
   impl_->mirror_calls.FailSubmitted("this server caught up from a snapshot");
+  impl_->scans.OnInstalled();
   impl_->expiries.Advance();
 }
 

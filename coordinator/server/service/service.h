@@ -31,9 +31,15 @@
 #include "coordinator/state/statemachine/outcome.h"
 #include "coordinator/state/statemachine/state_machine.h"
 
+namespace synod::access {
+struct LimitChange;
+}
+
 namespace synod::service {
 
 class Inspection;
+class TenantTable;
+struct ResourceStatus;  // shared_resource.h
 
 struct ServiceConfig {
   absl::Duration session_timeout_min = absl::Milliseconds(4000);
@@ -47,7 +53,7 @@ struct ServiceConfig {
       4 << 20;                           // of requests not answered, per connection; beyond it the client is not read
   uint64_t total_bytes_max = 256 << 20;  // of all connections; beyond it nobody is read, and nobody new accepted
   uint64_t memory_limit_bytes = 0;       // only to tell brokers; the Raft node enforces it
-  uint64_t watch_bytes_max = 256 << 20;  // of all watches; beyond it a read that sets one is refused with kOverloaded
+  uint64_t watch_bytes_max = 256 << 20;  // of all watches; near it, the largest holders are refused (L14)
   // How much reading is done before other work gets the loop, in the units of read_cost.h (L12).
   uint32_t read_slice = 16'384;
   absl::Duration unary_read_wait = absl::Seconds(10);  // for its turn; then a large unary read fails with kOverloaded
@@ -65,6 +71,7 @@ struct ServiceConfig {
   absl::Duration slow_operation = absl::Milliseconds(500);
   // Containers and TTL nodes, proposed for removal by the leader.
   absl::Duration container_idle = absl::Seconds(60);  // how long a container has no children before it goes
+  absl::Duration container_unused;                    // the same if it never had a child; zero: it is kept
   uint32_t removals_per_minute = 10'000;              // of containers and TTL nodes
   uint32_t max_watch_streams = 10'000;
   // readonlymode.enabled: a server that has been without a quorum for hold_max serves clients that accept it.
@@ -135,6 +142,8 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
 
   // The audit log, or null while auditing is off. Any thread.
   audit::Sink* audit() const;
+  // What this server has applied so far.
+  const statemachine::StateMachine& state() const;
 
   // A client connected. 0: refused (budgets reached or stopping), the door closes it with kOverloaded. `connection` is
   // not owned.
@@ -183,6 +192,8 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   std::vector<EphemeralsOfSession> Ephemerals() const;
   // Watches of this server's connections, each path of a connection once: by session, then path.
   std::vector<WatchesOfSession> Watches() const;
+  // What clients share on this server, and who holds the most of it (L14).
+  std::vector<ResourceStatus> SharedResources() const;
   // srst: latencies, packet counters and sizes of proposals begin anew.
   void ResetStats();
   // 0: the most up-to-date voter. `done` with the new leader once it is known here. FailedPrecondition: not leading, or
@@ -198,6 +209,12 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   // Load, sessions, watchers and subtrees, for the console and `synod top` (inspection.h).
   Inspection& inspection();
 
+  // The limits for tenants, and their use on this server (tenants/tenant_table.h).
+  const TenantTable& tenants() const;
+  // Works on any server. The caller must be an administrator. `done` is called once, maybe inside this call; OK: the
+  // change is committed. Unavailable: the outcome is unknown. Other errors are those of access::TenantLimits::Apply.
+  void ChangeLimits(const access::LimitChange& change, absl::AnyInvocable<void(absl::Status)> done);
+
   // Recomputes the indexes and totals and aborts on a mismatch. Visits every connection, so it is meant for tests and
   // the simulator. Must not be called from a callback of the service.
   void CheckInvariants() const;
@@ -209,6 +226,7 @@ class Service final : public node::NodeObserver, public statemachine::ApplyObser
   void OnPeerUp(ServerId peer) override;
   void OnPeerDown(ServerId peer) override;
   void OnQueueDrained() override;
+  void OnStateUnloaded() override;
 
   // ---- statemachine::ApplyObserver ----
   void OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,

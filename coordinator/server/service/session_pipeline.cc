@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "coordinator/server/service/credentials.h"
 #include "coordinator/server/service/read_cost.h"
 #include "coordinator/server/service/version_conflict.h"
 
@@ -51,6 +52,10 @@ void SessionPipeline::Submit(ConnectionId id, absl::Span<Request> requests, Sequ
 
 void SessionPipeline::Enqueue(ClientConnection& connection, Request& request, absl::Duration now) {
   ActiveSession& session = connection.session();
+  if (const auto* authenticate = std::get_if<Authenticate>(&request.operation)) {
+    if (!deps_.lifecycle.AdmitIdentities(connection, Prove(authenticate->credential).value_or(access::IdentitySet())))
+      return;
+  }
   bool barrier = false;
   if (!session.read_only()) {  // otherwise every request is answered locally, like a read
     if (IsWrite(request.operation)) return deps_.writer.Enqueue(connection, request, now);

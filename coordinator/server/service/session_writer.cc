@@ -41,7 +41,8 @@ void SessionWriter::Enqueue(ClientConnection& connection, Request& request, absl
       for (const access::Identity& identity : Prove(authenticate->credential).value_or(access::IdentitySet()))
         access::Insert(identity, &replicated.proved);
     }
-    item.command = deps_.encoder.EncodeForSession(session, sequence, std::move(request.operation), &item.limit);
+    item.command = deps_.encoder.EncodeForSession(session, sequence, std::move(request.operation),
+                                                  connection.tenancy().exempt(), &item.limit);
   }
   item.bytes = static_cast<uint32_t>(sizeof(SessionQueue::Item) + item.command.size());
   session.queue.Push(std::move(item));

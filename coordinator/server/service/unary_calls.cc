@@ -24,7 +24,8 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   ++deps_.metrics.counters().packets_received;
   ++deps_.metrics.counters().unary_calls;
   const uint64_t number = deps_.leader.NextRequestNumber();
-  Call& call = *calls_.emplace_hint(calls_.end(), number, std::make_unique<Call>())->second;
+  Call& call =
+      *calls_.emplace_hint(calls_.end(), number, std::make_unique<Call>(deps_.resources, request.address))->second;
   call.number = number;
   call.input = std::move(request);
   call.done = std::move(done);
@@ -32,13 +33,13 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   if (!deps_.leader.running()) return Fail(call, ErrorCode::kNoQuorum, "the server is starting or shutting down");
   if (!deps_.leader.refusal().empty()) return Fail(call, ErrorCode::kNoQuorum, deps_.leader.refusal());
   if (deps_.migration.closed()) return Fail(call, ErrorCode::kNoQuorum, deps_.migration.Reason());
-  if (calls_.size() > deps_.config.max_unary_calls || deps_.flow.over_budget()) {
-    SLOG_WARN_LIMITED("refused a unary call: {} calls are in progress (limit {}) and unanswered requests hold {} bytes",
-                      calls_.size() - 1, deps_.config.max_unary_calls, deps_.flow.outstanding_bytes());
+  if (!HasRoom(call)) {
     return Fail(call, ErrorCode::kOverloaded, "too many requests are in progress; retry later or on another server");
   }
   call.bytes = sizeof(Call) + BytesOf(call.input.request.operation);
   deps_.flow.AddCallBytes(call.bytes);
+  call.slot.Set(1);
+  call.memory.Set(call.bytes);
   if (call.input.request.sequence != Sequence(0)) {
     return Fail(call, ErrorCode::kMalformed, "a call without a session must not have a sequence number");
   }
@@ -59,6 +60,23 @@ void UnaryCalls::Start(CallRequest&& request, CallDone done) {
   } else {
     StartRead(call);
   }
+}
+
+// L14
+bool UnaryCalls::HasRoom(const Call& call) {
+  SharedResource& slots = deps_.resources.unary_calls;
+  SharedResource& memory = deps_.resources.request_bytes;
+  if (!slots.HasRoom(call.slot, SharedResource::Claim::kAddress, 1)) {
+    slots.CountRefusal();
+  } else if (deps_.flow.over_budget() || !memory.HasRoom(call.memory, SharedResource::Claim::kSession, 0)) {
+    memory.CountRefusal();
+  } else {
+    return true;
+  }
+  SLOG_WARN_LIMITED(
+      "refused a unary call from {}: {} calls are in progress (limit {}) and unanswered requests hold {} bytes",
+      call.input.address, slots.used(), slots.capacity(), memory.used());
+  return false;
 }
 
 void UnaryCalls::StartWrite(Call& call) {
@@ -225,6 +243,8 @@ void UnaryCalls::Finish(Call& call, Reply&& reply, std::string_view path) {
   SYNOD_CHECK(it != calls_.end());
   const std::unique_ptr<Call> owner = std::move(it->second);  // `path` may point into the call
   calls_.erase(it);
+  call.slot.Set(0);
+  call.memory.Set(0);
   deps_.flow.ReleaseCallBytes(call.bytes);
   const Request& request = call.input.request;
   reply.id = request.id;

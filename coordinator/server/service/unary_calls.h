@@ -15,6 +15,7 @@
 #include "coordinator/server/service/leader/quorum_monitor.h"
 #include "coordinator/server/service/migration_gate.h"
 #include "coordinator/server/service/read_turns.h"
+#include "coordinator/server/service/server_resources.h"
 #include "coordinator/server/service/write_encoder.h"
 
 namespace synod::service {
@@ -36,6 +37,7 @@ class UnaryCalls {
     ReadTurns& turns;
     Auditor& auditor;
     const MigrationGate& migration;
+    ServerResources& resources;
   };
   explicit UnaryCalls(const Dependencies& deps) : deps_(deps) {}
 
@@ -71,6 +73,11 @@ class UnaryCalls {
     kTurn,  // a large read (L12)
   };
   struct Call {
+    Call(ServerResources& resources, std::string_view address)
+        : slot(resources.unary_calls, address), memory(resources.request_bytes, address) {}
+
+    SharedResource::Share slot;
+    SharedResource::Share memory;
     uint64_t number = 0;
     CallRequest input;  // without its credentials
     access::IdentitySet identities;
@@ -83,6 +90,7 @@ class UnaryCalls {
     uint64_t bytes = 0;
   };
 
+  bool HasRoom(const Call& call);
   Call* Find(uint64_t number);
   // `visit` may finish calls.
   void ForEachWaitingFor(WaitsFor what, absl::FunctionRef<void(Call&)> visit);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "coordinator/access/tenant_limits.h"
+
 namespace synod::statemachine {
 namespace {
 
@@ -31,6 +33,9 @@ void Settings::Set(std::string_view name, std::string_view value) {
     restore_gaps = static_cast<uint64_t>(LeadingNumber(value.substr(value.find(' ') + 1)));
   } else if (name == kMirrorSetting) {
     mirror = MirrorState::Decode(value);
+  } else if (name == kTenantLimitsSetting) {
+    tenant_limits = std::make_shared<const access::TenantLimits>(access::TenantLimits::Decode(value));
+    if (tenant_limits->empty()) tenant_limits = nullptr;
   }
 }
 

@@ -2,10 +2,15 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
 #include "coordinator/state/statemachine/mirror_state.h"
+
+namespace synod::access {
+class TenantLimits;
+}
 
 namespace synod::statemachine {
 
@@ -26,6 +31,8 @@ inline constexpr std::string_view kHistoryFloorSetting = "history_floor";
 inline constexpr std::string_view kRestorePointSetting = "restore_point";
 // An encoded MirrorState (Z2). Only the mirror's operations set it.
 inline constexpr std::string_view kMirrorSetting = "mirror";
+// Encoded access::TenantLimits (L16).
+inline constexpr std::string_view kTenantLimitsSetting = "tenant_limits";
 
 struct Settings {
   std::string super_digest;    // "user:base64": that digest identity bypasses every ACL; empty: nobody does
@@ -36,6 +43,7 @@ struct Settings {
   int64_t restore_zxid = 0;
   uint64_t restore_gaps = 0;
   MirrorState mirror;
+  std::shared_ptr<const access::TenantLimits> tenant_limits;  // null: none. Every change makes a new object
 
   // Takes the setting over if it is one of these; an unknown name changes nothing here.
   void Set(std::string_view name, std::string_view value);
