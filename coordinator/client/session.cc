@@ -16,6 +16,8 @@ namespace {
 // One write of the stream: enough to amortize its cost, little enough to keep replies flowing.
 constexpr size_t kBatchBytes = 256 * 1024;
 constexpr size_t kMaxMessageRequests = 1'000;
+// Of requests without a reply. A server that delays them reads twice as much, so it still gets the pings (L17).
+constexpr size_t kWindowBytes = 8 << 20;
 // A larger request would be refused by the server's transport, and end the stream each time it is sent.
 constexpr size_t kMaxRequestBytes = 3'500'000;
 // Streams that a session has given up and keeps open (S8).
@@ -380,6 +382,9 @@ std::optional<std::string> Session::TakeMessage(absl::Duration now) {
     Pending& pending = requests_[sent_];
     if (pending.encoded.empty()) Encode(pending);
     if (!out.empty() && out.size() + pending.encoded.size() > kBatchBytes) break;
+    if (sent_ == 0) sent_bytes_ = 0;
+    if (sent_bytes_ >= kWindowBytes) break;
+    sent_bytes_ += pending.encoded.size();
     pending.ever_sent = true;
     out += pending.encoded;
     ++sent_;

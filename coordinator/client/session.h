@@ -213,6 +213,7 @@ class Session {
   // Requests.
   std::deque<Pending> requests_;
   size_t sent_ = 0;
+  size_t sent_bytes_ = 0;  // of those, unless there are none
   uint64_t next_id_ = 1;
   uint64_t next_sequence_ = 1;
   size_t window_ = 1'000;

@@ -85,6 +85,7 @@ bool Session::OnReply(v1::Reply& reply, absl::Duration now) {
   Pending pending = std::move(requests_.front());
   requests_.pop_front();
   --sent_;
+  sent_bytes_ -= pending.encoded.size();
   waiting_since_ = sent_ > 0 ? now : absl::InfiniteDuration();
   last_zxid_ = std::max(last_zxid_, reply.zxid());
   watches_.ShownUpTo(reply.zxid());

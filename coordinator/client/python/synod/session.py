@@ -17,6 +17,7 @@ from .v1 import coordination_pb2 as pb
 
 _BATCH_BYTES = 256 << 10
 _REQUEST_BYTES_MAX = 3_500_000  # a request that the transport refuses would end every stream that carries it
+_WINDOW_BYTES = 8 << 20  # without a reply; a server that delays requests reads twice as much, so it still gets the pings
 _BULKY_BYTES = 32 << 10
 _ATTACH_SECONDS = 3.0
 _TICK_SECONDS = 0.1
@@ -44,6 +45,7 @@ class _Pending:
     deadline: float
     on_change: Callable[[], None] | None
     sent: bool = False  # on any connection
+    size: int = 0  # as it was sent
     stalls: int = 0  # connections that were given up while it was on its way
 
 
@@ -65,6 +67,7 @@ class Session:
         self._rotation = Rotation(servers.addresses)
         self._unsent: deque[_Pending] = deque()
         self._in_flight: deque[_Pending] = deque()
+        self._in_flight_bytes = 0
         self._next_id = self._next_sequence = self._confirmed_below = 1
         self._watches: dict[str, set[Callable[[], None]]] = {}
         self._pings: deque[tuple[int, float]] = deque()  # unanswered, with the time of sending
@@ -284,6 +287,7 @@ class Session:
         # A read for which nobody waits is not sent again: if its reply is too much for the link, it would hold up all others.
         self._unsent.extendleft(pending for pending in reversed(self._in_flight) if pending.write or not pending.reply.done())
         self._in_flight.clear()
+        self._in_flight_bytes = 0
         self._pings.clear()
         if visibly and self.state is State.CONNECTED:
             self._set_state(State.SUSPENDED)
@@ -314,7 +318,7 @@ class Session:
 
     def _time_for_unseen_transfer(self, blind: bool) -> float:
         """A proxy may take a large request at once and pass it on slowly, so each attempt gets twice the time of the last."""
-        bulky = sum(pending.request.ByteSize() for pending in self._in_flight) > _BULKY_BYTES
+        bulky = self._in_flight_bytes > _BULKY_BYTES
         stalls = max((pending.stalls for pending in self._in_flight), default=0)
         return min(2.0 ** min(stalls + 1, 20), self.timeout) if stalls > 0 and (bulky or blind) else 0
 
@@ -324,13 +328,15 @@ class Session:
         while True:
             self._wake_writer.clear()
             message, size = pb.ClientMessage(confirmed_below=self._confirmed_below), 0
-            while self._unsent and len(self._in_flight) < self._window and size < _BATCH_BYTES:
+            while self._unsent and len(self._in_flight) < self._window and size < _BATCH_BYTES and self._in_flight_bytes < _WINDOW_BYTES:
                 pending = self._unsent.popleft()
                 if not pending.sent and not self._number(pending):
                     continue
                 self._in_flight.append(pending)
                 message.requests.append(pending.request)
-                size += pending.request.ByteSize()
+                pending.size = pending.request.ByteSize()
+                size += pending.size
+                self._in_flight_bytes += pending.size
             if (moment := now()) >= self._ping_due:
                 message.ping, self._next_id = self._next_id, self._next_id + 1
                 self._pings.append((message.ping, moment))
@@ -373,6 +379,7 @@ class Session:
         if not self._in_flight or self._in_flight[0].request.id != reply.id:
             raise ConnectionError("the server sent a reply out of order")
         pending = self._in_flight.popleft()
+        self._in_flight_bytes -= pending.size
         self.last_zxid = max(self.last_zxid, reply.zxid)
         if pending.write:
             self._confirmed_below = pending.request.sequence + 1

@@ -26,6 +26,8 @@ class RequestBacklog {
   void OnReply(bool read, size_t bytes);
 
   size_t size() const { return requests_.size() - taken_; }
+  // What the requests that are not taken hold on the heap.
+  size_t bytes() const { return bytes_; }
   // Every request that was added has been answered.
   bool idle() const { return size() == 0 && unanswered_ == 0; }
 
@@ -33,6 +35,7 @@ class RequestBacklog {
   const size_t reply_budget_bytes_;
   std::vector<service::Request> requests_;
   size_t taken_ = 0;  // of requests_
+  size_t bytes_ = 0;
   size_t unanswered_ = 0;
   size_t unanswered_reads_ = 0;
   size_t read_window_ = 8;
