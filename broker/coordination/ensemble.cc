@@ -147,7 +147,7 @@ client::ClientOptions Ensemble::ClientSettings() const {
   options.servers = options_.servers;
   options.session_timeout = options_.session_timeout;
   options.seed = options_.seed;
-  options.credentials = options_.credentials;
+  options.credentials = WithBrokerMark(options_.credentials);
   options.tls_context = options_.tls;
   return options;
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/cluster/znode_layout.h"
+#include "broker/coordination/operations.h"
 #include "broker/coordination/tree_reader.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -63,7 +64,7 @@ absl::Status ImageWatcher::Begin() {
   reader.servers = options_.servers + options_.chroot;
   reader.session = false;
   reader.seed = options_.seed;
-  reader.credentials = options_.credentials;
+  reader.credentials = WithBrokerMark(options_.credentials);
   reader.tls_context = options_.tls;
   SYNOD_ASSIGN_OR_RETURN(reader_, client::Client::Create(std::move(reader)));
   client::FollowOptions follow;
@@ -74,7 +75,7 @@ absl::Status ImageWatcher::Begin() {
   follow.except = {std::string(cluster::kGroupsPath), std::string(cluster::kTransactionsPath)};
   follow.progress = options_.progress;
   follow.seed = options_.seed;
-  follow.credentials = options_.credentials;
+  follow.credentials = WithBrokerMark(options_.credentials);
   follow.tls_context = options_.tls;
   SYNOD_ASSIGN_OR_RETURN(follow_, client::Follow::Start(std::move(follow), Callbacks()));
   return absl::OkStatus();

@@ -91,6 +91,7 @@ cluster::WriteOutcome Failed(WriteResult result, const client::Error& error) {
   cluster::WriteOutcome outcome;
   outcome.result = result;
   outcome.message = error.ToString();
+  outcome.no_room = error.code == ErrorCode::kRefusedMemory || error.code == ErrorCode::kRefusedDisk;
   return outcome;
 }
 
@@ -116,6 +117,11 @@ void SetOwner(const client::Acl& owner, const client::Chroot& chroot, std::vecto
     if (operation.kind == Operation::Kind::kCreate && operation.path.size() >= chroot.root().size())
       operation.acl = client::BrokerZnodeAcl(owner, chroot.Strip(operation.path));
   }
+}
+
+std::vector<client::Credential> WithBrokerMark(std::vector<client::Credential> credentials) {
+  credentials.push_back(client::BrokerMark());
+  return credentials;
 }
 
 void AddDigestToRegistration(const std::vector<client::Credential>& credentials, const client::Chroot& chroot,

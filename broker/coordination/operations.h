@@ -25,6 +25,9 @@ std::vector<client::Operation> MakeNode(const std::string& path);
 // Gives the znodes that `operations` create at or below the chroot the ACL of `owner` (A16). Empty: they are open.
 void SetOwner(const client::Acl& owner, const client::Chroot& chroot, std::vector<client::Operation>* operations);
 
+// Adds the mark by which the ensemble exempts a broker from the limits for tenants (L16).
+std::vector<client::Credential> WithBrokerMark(std::vector<client::Credential> credentials);
+
 // For a broker that has a digest but does not protect its znodes yet. Its registration stays open, except that only
 // the digest has ADMIN: another broker sees the hash in the ACL only if it has the same password.
 void AddDigestToRegistration(const std::vector<client::Credential>& credentials, const client::Chroot& chroot,

@@ -178,7 +178,7 @@ absl::StatusOr<std::unique_ptr<client::BlockingClient>> ConnectBlocking(const En
   how.servers = options.servers + chroot;
   how.session_timeout = options.session_timeout;
   how.request_timeout = timeout;
-  how.credentials = options.credentials;
+  how.credentials = WithBrokerMark(options.credentials);
   how.tls_context = options.tls;
   return client::BlockingClient::Create(std::move(how));
 }

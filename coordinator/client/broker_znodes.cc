@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "coordinator/access/tenant_limits.h"
+
 namespace synod::client {
 
 Acl BrokerZnodeAcl(const Acl& owners, std::string_view path) {
@@ -27,6 +29,8 @@ Acl OwnersOf(const Acl& acl) {
   std::erase_if(owners, [](const AclEntry& entry) { return entry.scheme == "world"; });
   return owners;
 }
+
+Credential BrokerMark() { return {access::kBrokerMarkScheme, access::kBrokerMark}; }
 
 bool IsWorldWritable(const Acl& acl) {
   return std::any_of(acl.begin(), acl.end(), [](const AclEntry& entry) {

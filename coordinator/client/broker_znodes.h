@@ -42,6 +42,9 @@ Acl ProtectedAcl(const Acl& owners, std::string_view path, const Acl& present);
 // The entries that are not for world:anyone.
 Acl OwnersOf(const Acl& acl);
 
+// The credential by which a broker tells the ensemble that it is one (access::kBrokerMark).
+Credential BrokerMark();
+
 // Whether everybody may do more than read.
 bool IsWorldWritable(const Acl& acl);
 
