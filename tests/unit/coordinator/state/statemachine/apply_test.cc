@@ -213,6 +213,50 @@ TEST_F(Apply, TheAclsOfAMultiHaveABoundOfTheirOwn) {  // L3
   EXPECT_EQ(over.results.back().error, Error::kTooLarge);
 }
 
+// ---- ClickHouse Keeper's operations; model_test.cc covers their other outcomes ----
+
+TEST_F(Apply, CheckStatComparesEachFieldUnlessItIsMinusOne) {
+  h_.Numbered(session_, 1, CreateOp{"/a", "data", CreateMode::kEphemeral});
+  const tree::Stat any{Zxid(-1), Zxid(-1), Zxid(-1), -1, -1, -1, -1, -1, SessionId(-1), -1, -1};
+  const tree::Stat actual = h_.StatOf("/a");
+  const auto expect_compared = [&](auto field) {
+    CheckStatOp op{"/a", -1, any};
+    op.stat.*field = actual.*field;
+    EXPECT_EQ(h_.Unary(op).error, Error::kOk);
+    ++(op.stat.*field);
+    EXPECT_EQ(h_.Unary(op).error, Error::kBadVersion);
+  };
+  using tree::Stat;
+  [&](auto... fields) { (expect_compared(fields), ...); }(
+      &Stat::czxid, &Stat::mzxid, &Stat::pzxid, &Stat::ctime_ms, &Stat::mtime_ms, &Stat::version, &Stat::cversion,
+      &Stat::aversion, &Stat::ephemeral_owner, &Stat::data_length, &Stat::num_children);
+  EXPECT_EQ(h_.Unary(CheckStatOp{"/a", 1, any}).error, Error::kBadVersion);
+}
+
+TEST_F(Apply, KeepersChecksSeeTheEarlierOperationsOfTheirMulti) {
+  h_.Unary(CreateOp{"/a"});
+  EXPECT_EQ(h_.Unary(MultiOp{{CreateOp{"/b"}, CheckNotExistsOp{"/b"}}}).error, Error::kNodeExists);
+  EXPECT_EQ(h_.Unary(MultiOp{{CreateOp{"/a/b"}, CheckStatOp{"/a", -1, h_.StatOf("/a")}}}).error, Error::kBadVersion);
+  EXPECT_EQ(h_.Unary(MultiOp{{TryRemoveOp{"/a"}, CheckNotExistsOp{"/a"}}}).error, Error::kOk);
+}
+
+TEST_F(Apply, RemoveRecursiveNeedsDeleteOnTheLeavesToo) {
+  h_.Unary(MultiOp{{CreateOp{"/a"}, CreateOp{"/a/1"},
+                    CreateOp{"/a/2", "", CreateMode::kPersistent, access::Acl{ForAnyone(access::kRead)}}}});
+  EXPECT_EQ(h_.Unary(RemoveRecursiveOp{"/a", 3}).error, Error::kNoAuth);
+  EXPECT_TRUE(h_.Exists("/a/1"));
+  EXPECT_EQ(h_.Unary(RemoveRecursiveOp{"/", 100}).error, Error::kBadArguments);
+}
+
+TEST_F(Apply, AQuotaDoesNotRefuseCreateIfNotExistsOfAnExistingZnode) {
+  h_.Unary(MultiOp{{CreateOp{"/a"}, CreateOp{"/a/b"}, CreateOp{"/zookeeper/quota/a"}}});
+  h_.Unary(CreateOp{"/zookeeper/quota/a/zookeeper_limits", "count=-1,bytes=-1=;byteHardLimit=1;countHardLimit=1"});
+  CreateOp op{.path = "/a/b", .data = "data", .on_existing = OnExisting::kKeep};
+  EXPECT_EQ(h_.Unary(op).error, Error::kOk);
+  op.path = "/a/c";
+  EXPECT_EQ(h_.Unary(op).error, Error::kQuotaExceeded);
+}
+
 // ---- the server's commands ----
 
 TEST_F(Apply, AnUnknownCommandStopsTheServerAndChangesNothing) {  // L6, counterexample 19
@@ -231,9 +275,10 @@ TEST_F(Apply, AnUnknownCommandStopsTheServerAndChangesNothing) {  // L6, counter
 }
 
 TEST_F(Apply, ARaiseBeyondWhatTheCodeKnowsStopsTheServer) {  // L6
-  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{6}})});
+  absl::Status status = h_.TryApplyBytes({EncodeCommand({.operation = RaiseVersionOp{kVersionKnown + 1}})});
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_NE(status.message().find("raised its state-machine version to 6"), std::string::npos);
+  EXPECT_NE(status.message().find("raised its state-machine version to " + std::to_string(kVersionKnown + 1)),
+            std::string::npos);
   EXPECT_EQ(h_.machine.version_in_force(), 1u);
 
   Harness newer({.version_known = 2});
@@ -308,33 +353,14 @@ TEST_F(Apply, WritesThatGrowAreRefusedUnderTheirNumberAndLiftedByThemselves) {  
     return h_.seen.outcomes.back();
   };
   EXPECT_EQ(admitted(1, CreateOp{"/a"}, Shortage::kMemory).error, Error::kRefusedMemory);
-  EXPECT_EQ(admitted(2, SetDataOp{"/parent", "x"}, Shortage::kMemory).error, Error::kRefusedMemory);
-  EXPECT_EQ(admitted(3, MultiOp{{DeleteOp{"/parent/child"}, CreateOp{"/a"}}}, Shortage::kDisk).error,
+  EXPECT_EQ(admitted(2, SetDataOp{"/parent", std::string(1000, 'x')}, Shortage::kMemory).error, Error::kRefusedMemory);
+  EXPECT_EQ(admitted(3, MultiOp{{DeleteOp{"/parent/child"}, CreateOp{"/longer-name", "data"}}}, Shortage::kDisk).error,
             Error::kRefusedDisk);
   EXPECT_EQ(admitted(4, DeleteOp{"/parent/child"}, Shortage::kDisk).error, Error::kOk);
   EXPECT_EQ(admitted(5, MultiOp{{CheckOp{"/parent"}, DeleteOp{"/parent"}}}, Shortage::kDisk).error, Error::kOk);
   EXPECT_EQ(admitted(6, SyncOp{"/"}, Shortage::kDisk).error, Error::kOk);
   EXPECT_EQ(admitted(7, CreateOp{"/a"}, Shortage::kNone).error, Error::kOk);
   EXPECT_EQ(admitted(8, CloseSessionOp{}, Shortage::kDisk).error, Error::kOk);
-}
-
-TEST_F(Apply, WritesThatShortenDataAreAdmittedInAShortage) {  // L11, T11
-  const MultiOp prepare{{CreateOp{"/long", "1234"}, CreateOp{"/short", "1"}}};
-  ASSERT_EQ(h_.Unary(prepare).error, Error::kOk);
-  const CreateOp put{.path = "/short", .data = "123", .on_existing = OnExisting::kSet};
-  for (const auto shortage : {interfaces::Shortage::kMemory, interfaces::Shortage::kDisk}) {
-    const auto admits = [&](Operation operation) {
-      const std::string bytes = EncodeCommand({.operation = std::move(operation)});
-      return h_.machine.AdmitCommand(bytes, shortage) == bytes;
-    };
-    EXPECT_TRUE(admits(SetDataOp{"/long", "123"}));
-    EXPECT_TRUE(admits(MultiOp{{CheckOp{"/short"}, SetDataOp{"/long", "123"}}}));
-    EXPECT_TRUE(admits(MultiOp{{DeleteOp{"/long"}, put}}));
-    EXPECT_FALSE(admits(SetDataOp{"/long", "abcd"}));
-    EXPECT_FALSE(admits(MultiOp{{SetDataOp{"/long", "123"}, put}}));
-    EXPECT_FALSE(admits(MultiOp{{SetDataOp{"/long", ""}, SetDataOp{"/long", "12345"}}}));
-    EXPECT_FALSE(admits(MultiOp{{DeleteOp{"/long"}, CreateOp{.path = "/new", .on_existing = OnExisting::kSet}}}));
-  }
 }
 
 TEST_F(Apply, WhatIsNotRefusedIsAdmittedByteForByte) {

@@ -75,6 +75,19 @@ TEST(Bounds, TheDeleteTreesOfAMultiShareOneBound) {
   EXPECT_EQ(h.Unary(DeleteTreeOp{"/b"}).result.deleted, 1u);  // the next command has a bound of its own
 }
 
+// ClickHouse deletes piecemeal after NotEmpty, and gives up after any other error.
+TEST(Bounds, RemoveRecursiveBeyondTheCommandsBoundIsNotEmpty) {
+  Harness h;
+  Grow(&h, "/t", kMaxTreeDelete);
+  EXPECT_EQ(h.Unary(RemoveRecursiveOp{"/t", UINT32_MAX}).error, Error::kNotEmpty);
+  h.Unary(MultiOp{{DeleteOp{"/t/0"}, CreateOp{"/b"}}});
+  EXPECT_EQ(h.Unary(MultiOp{{RemoveRecursiveOp{"/t", UINT32_MAX}, RemoveRecursiveOp{"/b", 1}}}).error,
+            Error::kNotEmpty);
+  const Outcome all = h.Unary(MultiOp{{RemoveRecursiveOp{"/t", UINT32_MAX}, RemoveRecursiveOp{"/missing", 1}}});
+  EXPECT_EQ(all.error, Error::kOk);
+  EXPECT_EQ(all.results[0].deleted, kMaxTreeDelete);
+}
+
 TEST(Bounds, ASessionsEndTakesAThousandEphemeralsAtATime) {
   Harness h;
   SessionId session = h.NewSession();
@@ -115,6 +128,7 @@ TEST(Bounds, ADeleteTreesPathsAreBounded) {
   GrowDeep(&h, SessionId(0), 80);
   const std::string top = "/" + std::string(999, 'd');
   EXPECT_EQ(h.Unary(DeleteTreeOp{top}).error, Error::kTooLarge);
+  EXPECT_EQ(h.Unary(RemoveRecursiveOp{top, 1000}).error, Error::kNotEmpty);
   Outcome part = h.Unary(DeleteTreeOp{top, -1, 0, true});
   EXPECT_EQ(part.result.deleted, kMaxDeletedPathBytes / 60'003);
   EXPECT_EQ(part.result.deleted + part.result.remaining, 140u);

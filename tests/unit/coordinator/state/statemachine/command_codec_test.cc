@@ -42,6 +42,12 @@ std::vector<Command> OneOfEach() {
       SetAclOp{"/a", std::nullopt, -1},
       DeleteTreeOp{"/a", 3, UINT32_MAX, true},
       DeleteTreeOp{"/a"},
+      CheckNotExistsOp{"/a", INT32_MIN},
+      CheckStatOp{
+          "/a", -1, {Zxid(-1), Zxid(INT64_MAX), Zxid(0), INT64_MIN, -1, -1, INT32_MAX, 0, SessionId(-1), -1, 7}},
+      TryRemoveOp{"/a", INT32_MAX},
+      RemoveRecursiveOp{"/a", UINT32_MAX},
+      MultiOp{{CheckNotExistsOp{}, CheckStatOp{}, TryRemoveOp{}, RemoveRecursiveOp{}}},
       MultiOp{},
       MultiOp{{CreateOp{"/b", "x", CreateMode::kPersistent, kAcl}, DeleteOp{"/c", 1}, SetDataOp{"/d", "", 2},
                CheckOp{"/e", 3}, SetAclOp{"/f"}, DeleteTreeOp{"/g"}}},
@@ -120,6 +126,11 @@ TEST(CommandCodec, TheKindAndBodyOfEveryOperationAreStable) {
       {CheckOp{"/a", 3}, "04022f6106"},
       {SetAclOp{"/a", acl, 3}, "08022f61021f0173016906"},
       {DeleteTreeOp{"/a", 3, 4, true}, "09022f61060401"},
+      {CheckNotExistsOp{"/a", 3}, "0b022f6106"},
+      {CheckStatOp{"/a", -1, {Zxid(1), Zxid(2), Zxid(3), 4, 5, 6, 7, 8, SessionId(9), 10, 11}},
+       "0c022f6101020406080a0c0e10091416"},
+      {TryRemoveOp{"/a", 3}, "0d022f6106"},
+      {RemoveRecursiveOp{"/a", 3}, "0e022f6103"},
       {MultiOp{{CheckOp{"/a"}, SetDataOp{"/b"}}}, "050204022f610103022f620001"},
       {TxnOp{{{"/a", Compare::Target::kValue, Compare::Relation::kLess, -3, "v"}}, {CheckOp{"/b"}}, {}},
        "0a01022f6107020502760104022f620100"},
@@ -237,10 +248,10 @@ TEST(CommandCodec, AnOldCommandsRestsDoNotShowThrough) {
 
 TEST(CommandCodec, ANewerVersionIsAnErrorThatSaysSo) {  // L6
   std::string bytes = EncodeCommand({.operation = SyncOp{"/"}});
-  bytes[0] = 6;
+  bytes[0] = 7;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: needs state-machine version 6; this server supports 5");
+  EXPECT_EQ(status.message(), "command: needs state-machine version 7; this server supports 6");
 }
 
 TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
@@ -248,7 +259,7 @@ TEST(CommandCodec, AnUnknownOperationIsAnErrorThatSaysSo) {  // L6
   bytes[1] = 99;
   absl::Status status = DecodeCommand(bytes).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kUnimplemented);
-  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 5");
+  EXPECT_EQ(status.message(), "command: unknown operation 99; this server supports state-machine version 6");
 }
 
 TEST(CommandCodec, EveryTruncationAndAnythingBehindItIsDataLoss) {

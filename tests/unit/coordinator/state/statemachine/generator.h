@@ -18,6 +18,7 @@ class Generator {
   explicit Generator(uint64_t seed) : random_(seed) {}
 
   Command Next(const StateMachine& machine) {
+    machine_ = &machine;
     Command command{.max_data_bytes = 60, .origin = {ServerId(1), 2, ++requests_}};
     uint64_t dice = random_() % 100;
     if (dice < 3 || machine.sessions().count() == 0) {
@@ -123,8 +124,30 @@ class Generator {
     }
     return op;
   }
+  // Mostly the znode's own Stat, which earlier operations of a multi may outdate.
+  CheckStatOp CheckStat() {
+    CheckStatOp op{Path(), Version()};
+    (void)machine_->tree().Exists(access::Caller::Unrestricted(), op.path, &op.stat);
+    if (random_() % 2 == 0) op.stat.cversion = Version();
+    return op;
+  }
+  TreeOp KeeperOp() {
+    switch (random_() % 4) {
+      case 0:
+        return CheckNotExistsOp{Path(), Version()};
+      case 1:
+        return CheckStat();
+      case 2:
+        return TryRemoveOp{Path(), Version()};
+      default:
+        return RemoveRecursiveOp{Path(), static_cast<uint32_t>(random_() % 5)};
+    }
+  }
   TreeOp OneTreeOp() {
-    switch (random_() % 12) {
+    switch (random_() % 15) {
+      case 6:
+      case 7:
+        return KeeperOp();
       case 0:
         return DeleteOp{Path(), Version(), random_() % 4 == 0};
       case 1:
@@ -172,7 +195,7 @@ class Generator {
     }
   }
   RemoveIdleOp RemoveIdle(const StateMachine& machine) {
-    std::vector<tree::IdleNode> idle = machine.tree().FindIdle(machine.log_clock_us() + 5000, 20000, 4);
+    std::vector<tree::IdleNode> idle = machine.tree().FindIdle({machine.log_clock_us() + 5000, machine.last_zxid()}, 4);
     if (idle.empty() || random_() % 8 == 0) return {Path(), Zxid(1), Zxid(1)};
     const tree::IdleNode& node = idle[random_() % idle.size()];
     return {node.path, node.czxid, random_() % 8 == 0 ? node.mzxid + 1 : node.mzxid};
@@ -193,6 +216,7 @@ class Generator {
   }
 
   std::mt19937_64 random_;
+  const StateMachine* machine_ = nullptr;  // during Next
   bool quotas_ = true;
   uint64_t requests_ = 0;
 };

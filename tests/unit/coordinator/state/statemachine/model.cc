@@ -191,6 +191,44 @@ tree::Error Model::Run(const SetAclOp& op, OpResult* result) {
   return Error::kOk;
 }
 
+tree::Error Model::Run(const CheckNotExistsOp& op, OpResult*) {
+  if (!tree::IsValidPath(op.path)) return Error::kBadArguments;
+  if (nodes_.count(op.path) == 0) return Error::kOk;
+  if (!Allowed(op.path, access::kRead)) return Error::kNoAuth;
+  return op.version == -1 || op.version == nodes_.at(op.path).stat.version ? Error::kNodeExists : Error::kOk;
+}
+
+tree::Error Model::Run(const CheckStatOp& op, OpResult*) {
+  OpResult checked;
+  if (Error error = Run(CheckOp{op.path, op.version}, &checked); error != Error::kOk) return error;
+  const auto numbers = [](const tree::Stat& s) {
+    return std::vector<int64_t>{
+        s.czxid.value(), s.mzxid.value(), s.pzxid.value(),           s.ctime_ms,    s.mtime_ms,    s.version,
+        s.cversion,      s.aversion,      s.ephemeral_owner.value(), s.data_length, s.num_children};
+  };
+  const auto matches = [](int64_t wanted, int64_t actual) { return wanted == -1 || wanted == actual; };
+  return std::ranges::equal(numbers(op.stat), numbers(checked.stat), matches) ? Error::kOk : Error::kBadVersion;
+}
+
+tree::Error Model::Run(const TryRemoveOp& op, OpResult* result) {
+  const Error error = Run(DeleteOp{op.path, op.version}, result);
+  return error == Error::kBadArguments || error == Error::kNoAuth ? error : Error::kOk;
+}
+
+tree::Error Model::Run(const RemoveRecursiveOp& op, OpResult* result) {
+  const Error error = Remove(op.path, -1, /*with_children=*/true);
+  if (error != Error::kOk) return error == Error::kNoNode ? Error::kOk : error;
+  std::vector<std::string> gone;
+  PostOrder(op.path, &gone);
+  if (gone.size() > op.max_nodes) return Error::kNotEmpty;
+  for (const std::string& path : gone) {
+    if (!Allowed(path, access::kDelete)) return Error::kNoAuth;
+  }
+  for (const std::string& path : gone) Erase(path);
+  result->deleted = gone.size();
+  return Error::kOk;
+}
+
 tree::Error Model::Run(const TreeOp& op, OpResult* result) {
   *result = {};
   Error error = std::visit([&](const auto& one) { return Run(one, result); }, op);

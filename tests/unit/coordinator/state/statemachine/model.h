@@ -60,6 +60,10 @@ class Model {
   Error Run(const CheckOp& op, OpResult* result);
   Error Run(const SetAclOp& op, OpResult* result);
   Error Run(const DeleteTreeOp& op, OpResult* result);
+  Error Run(const CheckNotExistsOp& op, OpResult* result);
+  Error Run(const CheckStatOp& op, OpResult* result);
+  Error Run(const TryRemoveOp& op, OpResult* result);
+  Error Run(const RemoveRecursiveOp& op, OpResult* result);
   void RunAll(const std::vector<TreeOp>& ops, Outcome* out);
   void RunTxn(const TxnOp& txn, Outcome* out);
   Error Holds(const Compare& compare, bool* holds) const;
