@@ -6,6 +6,7 @@ acks=all) and `synod consume --group`. One coordinator is rolled back and upgrad
 membership change must succeed. At the end every acknowledged write must exist exactly once and in order, and the digests must agree.
 
     from 0.1        that multi and the membership change are refused while the coordinators are mixed
+    from 0.1 to 0.4 ClickHouse is not offered the writes of state-machine version 6 while the coordinators are mixed
     from 0.1, 0.2   transactions are refused while the brokers are mixed, and brokers can be rolled back until the first transaction
     from 0.3 on     a transaction stays open through every step and then commits, others abort, and a KIP-848 member keeps its epoch
                     and partitions. A broker can be rolled back after a clean shutdown
@@ -25,6 +26,7 @@ from tests.compatibility.grpc_client import Server
 from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually, number
 from tests.compatibility.kafka_client import Kafka
 from tests.compatibility.kafka_members import LASTING_MEMBERS
+from tests.compatibility.keeper_flags import check_keeper_writes_need_every_server_once, check_keeper_writes_withheld
 from tests.compatibility.large_multi import check_large_multi_raises_version, check_large_multi_refused, check_version
 from tests.compatibility.upgrade_load import TOPIC, GrpcWriter, Pipeline, ZooKeeperWriter
 from tests.compatibility.upgrade_membership import check_change_refused, check_change_works
@@ -35,6 +37,7 @@ OPERATIONS_PER_STEP = 100
 VERSION_1_RELEASE = "e9708d2"
 RELEASES_WITHOUT_TRANSACTIONS = ("e9708d2", "d7b3a3a")
 WRITE_AHEAD_LOG_SINCE = (0, 4)
+KEEPER_WRITES_SINCE = (0, 5)
 
 
 def check_runs(cluster, member, directory):
@@ -118,6 +121,8 @@ def roll(report, release, directory, given):
                 return
             if open_work:
                 report.run("the open transaction and the KIP-848 member go on", open_work.go_on, member)
+            if member == f"server-{leader}" and number(release) < KEEPER_WRITES_SINCE:
+                report.run("the mixed ensemble withholds Keeper's writes", check_keeper_writes_withheld, release, cluster, (first, leader))
             if release.name == VERSION_1_RELEASE and member in (f"server-{first}", f"server-{leader}"):
                 report.run("the mixed ensemble refuses a membership change", check_change_refused, cluster)
                 report.run("every server of the mixed ensemble refuses a large multi", check_large_multi_refused, release, cluster)
@@ -141,6 +146,7 @@ def roll(report, release, directory, given):
         report.run("a coordinator can still be rolled back", roll_back, cluster, f"server-{last}", old, new, clients)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
         report.run("the membership can be changed", check_change_works, cluster)
+        report.run("Keeper's writes need every server only once", check_keeper_writes_need_every_server_once, release, cluster)
         wait_for_progress(clients)
         for client in clients:
             client.stop()

@@ -18,6 +18,7 @@ ON = {"audit.enable": "true", "reconfigEnabled": "false"}  # a server that canno
 ALICE, ADMIN = Caller("alice:a password"), Caller(TOKEN)
 PRIVATE = ((wire.ALL, "digest", digest_id(ALICE.password)),)
 ANY = wire.integer(-1)
+CHECK_NOT_EXISTS, CREATE_IF_NOT_EXISTS, REMOVE_RECURSIVE, TRY_REMOVE = 501, 502, 503, 505  # ClickHouse Keeper's
 DEBUG = '{"level": "debug"}'
 
 
@@ -54,7 +55,12 @@ def only_the_server_that_took_a_request_audits_it(site):
                 [(wire.CREATE, wire.create_body("/b")), (wire.CHECK, wire.string("/b") + ANY), (wire.DELETE, wire.string("/b") + ANY)]
             ),
         )
+        keeper = [(CREATE_IF_NOT_EXISTS, wire.create_body(path)) for path in ("/a", "/k", "/k/1", "/k/2")]
+        keeper += [(TRY_REMOVE, wire.string(path) + ANY) for path in ("/k", "/k/1")]
+        keeper += [(REMOVE_RECURSIVE, wire.string("/k") + wire.integer(9))] * 2 + [(CHECK_NOT_EXISTS, wire.string("/k") + ANY)]
+        alice.call(wire.MULTI, wire.multi_body(keeper))
         alice.call(wire.CLOSE_SESSION)
+        stranger.call(CHECK_NOT_EXISTS, wire.string("/a") + ANY)
         stranger.call(wire.MULTI_READ, wire.multi_body([(wire.GET_DATA, wire.string("/a") + wire.boolean(False))]))
         stranger.call(wire.MULTI, wire.multi_body([(wire.CREATE, wire.create_body("/b")), (wire.CREATE, wire.create_body("/a/b"))]))
         ZooKeeper(follower.port, session=stranger.session, password=b"0123456789abcdef").close()
@@ -84,7 +90,11 @@ def only_the_server_that_took_a_request_audits_it(site):
             "setAcl success /a auth:alice:x:cdrwa",
             "create success /b in multi; world:anyone:cdrwa",
             "delete success /b in multi",
+            *(f"create success {path} in multi; world:anyone:cdrwa" for path in ("/k", "/k/1", "/k/2")),
+            "delete success /k/1 in multi",
+            "deleteTree success /k in multi; 2 znodes",
             "delete success /a/e-0000000000 session closed",
+            "checkNotExists denied /a NoAuth",
             "getData denied /a NoAuth",
             "create failure /b in multi; world:anyone:cdrwa",
             "create denied /a/b in multi; world:anyone:cdrwa; NoAuth",
@@ -111,7 +121,7 @@ def only_the_server_that_took_a_request_audits_it(site):
             "zxid": hex(created),
         },
     )
-    equal((lines[10]["identities"], lines[11]["address"]), (["digest:alice"], "127.0.0.2"))
+    equal((lines[15]["identities"], lines[17]["address"]), (["digest:alice"], "127.0.0.2"))
     equal(log_of(follower).stat().st_mode & 0o777, 0o600)
     for other in set(servers) - {follower}:
         equal(summary(audit_lines(log_of(other))), ["serverStart success", "serverStop success"])
