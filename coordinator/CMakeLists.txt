@@ -60,7 +60,7 @@ synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migra
 synod_library(backup server/backup PROFILE moderate DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
 synod_library(service server/service DEPS audit roster node statemachine watches sessions tree access)
 synod_library(inspect server/inspect PROFILE light DEPS audit roster service tree access proto)
-synod_library(frontdoor_grpc server/frontdoor/grpc DEPS inspect audit tls backup roster service tree access proto
+synod_library(frontdoor_grpc server/frontdoor/grpc DEPS inspect audit tls backup roster service tree access process proto
   LIBS gRPC::grpc++ gRPC::grpc++_reflection)
 synod_library(frontdoor_commands server/frontdoor/commands PROFILE light DEPS audit roster service tree access LIBS nlohmann_json::nlohmann_json)
 synod_library(frontdoor_zookeeper server/frontdoor/zookeeper

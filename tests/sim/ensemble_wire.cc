@@ -14,10 +14,7 @@ constexpr char kPeer[] = "ipv4:10.0.0.1:40000";
 // ---- SessionWire ----
 
 void SessionWire::Open() {
-  ToServer([this] {
-    Begin(std::make_unique<frontdoor::SessionStream>(server_.grpc->environment(), kPeer));
-    BindReactor(reactor_.get());
-  });
+  ToServer([this] { Begin(std::make_unique<frontdoor::SessionStream>(server_.grpc->environment(), this, kPeer)); });
 }
 
 void SessionWire::Send(std::string bytes) {
@@ -47,10 +44,6 @@ void SessionWire::EndReading() {
 void SessionWire::PeerGone() {
   if (!gone_ && !done_) reactor_->OnCancel();
   EnsembleWire::PeerGone();
-}
-
-void SessionWire::WriteAndFinish(const v1::ServerMessage*, grpc::WriteOptions, grpc::Status) {
-  SYNOD_CHECK(false) << "our door does not use it";
 }
 
 // ---- WatchWire ----

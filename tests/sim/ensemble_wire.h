@@ -148,7 +148,7 @@ class EnsembleWire : public std::enable_shared_from_this<EnsembleWire<Reactor, M
 
 // A Session stream.
 class SessionWire final : public EnsembleWire<frontdoor::SessionStream, v1::ServerMessage>,
-                          public grpc::ServerCallbackReaderWriter<v1::ClientMessage, v1::ServerMessage> {
+                          public frontdoor::SessionCall {
  public:
   using EnsembleWire::EnsembleWire;
   void Open();
@@ -157,12 +157,8 @@ class SessionWire final : public EnsembleWire<frontdoor::SessionStream, v1::Serv
 
  private:
   void Read(v1::ClientMessage* into) override;
-  void Write(const v1::ServerMessage* message, grpc::WriteOptions) override { StartWrite(*message); }
+  void Write(const v1::ServerMessage* message) override { StartWrite(*message); }
   void Finish(grpc::Status status) override { StartFinish(status); }
-  void SendInitialMetadata() override {}
-  void WriteAndFinish(const v1::ServerMessage*, grpc::WriteOptions, grpc::Status) override;
-  grpc::internal::ServerReactor* reactor() override { return reactor_.get(); }
-  void CallOnDone() override {}
   void EndReading() override;
   void PeerGone() override;
   void GoOnReading();

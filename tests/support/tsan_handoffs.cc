@@ -152,19 +152,23 @@ void absl::Status::UnrefNonInlined(uintptr_t rep) {
   Original<&Status::UnrefNonInlined>()(rep);
 }
 
-// Every operation of gRPC begins here, and ends when a completion queue returns its tag. That includes those of
-// reactors, whose callbacks are called by threads that read such a queue. No installed header declares it.
+// Every operation of gRPC begins here, and ends when a completion queue returns its tag or calls a reactor. No
+// installed header declares it.
 bool grpc_cq_begin_op(grpc_completion_queue* cq, void* tag) {
   if (tag != nullptr) __tsan_release(tag);
   return Original<&grpc_cq_begin_op>()(cq, tag);
 }
 
-// The thread that completes an operation puts its tag into the queue. `error` points to an absl::Status.
+// The thread that completes an operation puts its tag into the queue, or passes a reactor's callback to gRPC's executor
+// under a mutex. `error` points to an absl::Status.
 using EndOperationType = void(void* cq, void* tag, void* error, void* done, void* arg, void* storage, bool internal);
 EndOperationType EndOperation asm(
     "_Z14grpc_cq_end_opP21grpc_completion_queuePvN4absl7debian36StatusEPFvS1_P18grpc_cq_completionES1_S6_b");
 void EndOperation(void* cq, void* tag, void* error, void* done, void* arg, void* storage, bool internal) {
-  if (tag != nullptr) __tsan_release(tag);
+  if (tag != nullptr) {
+    Acquire(tag);
+    __tsan_release(tag);
+  }
   Original<&EndOperation>()(cq, tag, error, done, arg, storage, internal);
 }
 

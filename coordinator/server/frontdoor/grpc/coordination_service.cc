@@ -18,12 +18,6 @@ class DeniedWatch final : public grpc::ServerWriteReactor<v1::WatchResponse> {
 
 }  // namespace
 
-grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>* CoordinationService::Session(
-    grpc::CallbackServerContext* context) {
-  GrpcCaller caller = env_->authorizer->CallerOf(context->peer());
-  return new SessionStream(env_, caller.peer, std::move(caller.credentials));  // deletes itself
-}
-
 grpc::ServerUnaryReactor* CoordinationService::Call(grpc::CallbackServerContext* context,
                                                     const v1::CallRequest* request, v1::CallReply* reply) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();

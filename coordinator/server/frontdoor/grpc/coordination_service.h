@@ -1,14 +1,15 @@
-// synod.v1.Coordination on gRPC's callback API.
+// synod.v1.Coordination: Call and Watch on gRPC's callback API. Session calls are accepted by SessionThread.
 #pragma once
 
 #include "coordinator/server/frontdoor/grpc/session_stream.h"
 
 namespace synod::frontdoor {
 
-class CoordinationService final : public v1::Coordination::CallbackService {
+class CoordinationService final
+    : public v1::Coordination::WithAsyncMethod_Session<v1::Coordination::WithCallbackMethod_Call<
+          v1::Coordination::WithCallbackMethod_Watch<v1::Coordination::Service>>> {
  public:
   explicit CoordinationService(const StreamEnvironment* environment) : env_(environment) {}
-  grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>* Session(grpc::CallbackServerContext* context) override;
   grpc::ServerUnaryReactor* Call(grpc::CallbackServerContext* context, const v1::CallRequest* request,
                                  v1::CallReply* reply) override;
   grpc::ServerWriteReactor<v1::WatchResponse>* Watch(grpc::CallbackServerContext* context,

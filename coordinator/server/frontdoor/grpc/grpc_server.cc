@@ -9,6 +9,7 @@
 
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,7 @@
 #include "coordinator/server/frontdoor/grpc/ensemble_service.h"
 #include "coordinator/server/frontdoor/grpc/inspection_service.h"
 #include "coordinator/server/frontdoor/grpc/migration_service.h"
+#include "coordinator/server/frontdoor/grpc/session_thread.h"
 #include "coordinator/server/service/credentials.h"
 
 namespace synod::frontdoor {
@@ -81,7 +83,9 @@ class GrpcServerImpl final : public GrpcServer {
     builder.RegisterService(&migration_);
     if (config.backups != nullptr) builder.RegisterService(&backup_);
     if (config.inspector != nullptr) builder.RegisterService(&inspection_);
+    sessions_.emplace(environment_, &coordination_, &builder);
     server_ = builder.BuildAndStart();
+    if (server_ != nullptr) sessions_->Start(config.writer_threads);
     if (server_ == nullptr || (config.listen && port_ == 0))
       return absl::UnavailableError(
           absl::StrCat("gRPC: cannot listen on ", config.address,
@@ -130,6 +134,7 @@ class GrpcServerImpl final : public GrpcServer {
     // Streams that the service closed are writing their last message; the rest is cancelled after a moment.
     server_->Shutdown(std::chrono::system_clock::now() + std::chrono::milliseconds(300));
     server_->Wait();
+    sessions_->Stop();
   }
 
  private:
@@ -143,6 +148,7 @@ class GrpcServerImpl final : public GrpcServer {
   MigrationService migration_;
   int port_ = 0;
   bool stopped_ = false;
+  std::optional<SessionThread> sessions_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::unique_ptr<grpc::Server> server_;
 };

@@ -30,6 +30,7 @@ struct GrpcServerConfig {
   // False: `address` is only reported, and all connections come through TakeConnection. gRPC's own listener has no
   // limit on connections, and stops for good when the process runs out of file descriptors.
   bool listen = true;
+  size_t writer_threads = 0;  // they help the one thread that serves Session streams
   // A larger message ends its Session stream with INVALID_ARGUMENT. Beyond twice this size gRPC ends any call with
   // RESOURCE_EXHAUSTED before we see the message.
   size_t message_bytes_max = 8 << 20;

@@ -46,9 +46,10 @@ void OpenStreams::Remove(const std::string& peer) {
   if (connections->second.empty()) by_connection.erase(connections);
 }
 
-SessionStream::SessionStream(const StreamEnvironment* environment, const std::string& peer,
+SessionStream::SessionStream(const StreamEnvironment* environment, SessionCall* call, const std::string& peer,
                              std::vector<service::Credential> proved)
     : env_(environment),
+      call_(call),
       peer_(peer),
       address_(AddressOfPeer(peer)),
       proved_(std::move(proved)),
@@ -123,7 +124,7 @@ void SessionStream::Open() {
 void SessionStream::ReadNext() {
   reading_ = true;
   incoming_.set_ping(kNotParsedMark);
-  StartRead(&incoming_);
+  call_->Read(&incoming_);
 }
 
 void SessionStream::OnReadDone(bool ok) {
@@ -151,7 +152,7 @@ void SessionStream::TakeMessage(size_t bytes) {
   } else if (!std::exchange(connect_seen_, true)) {
     TakeConnect();
   } else {
-    TakeRequests(bytes);
+    TakeRequests();
   }
   if (login_slot_ == nullptr || !open_) return;
   if (admitted_) {
@@ -187,15 +188,15 @@ void SessionStream::TakeConnect() {
 }
 
 // Confirmations and pings do not wait in the backlog: writes in the service may be waiting for a confirmation (S3).
-void SessionStream::TakeRequests(size_t bytes) {
+void SessionStream::TakeRequests() {
   std::vector<service::Request> requests;
   requests.reserve(incoming_.requests_size());
   for (v1::Request& request : *incoming_.mutable_requests()) {
     if (!admitted_ && !Admit(request)) return;
     requests.push_back(FromProto(&request));
   }
+  service::RefuseAfterFailedAuthentication(&requests);
   backlog_.Add(std::move(requests));
-  backlog_bytes_ += bytes;
   if (incoming_.requests_size() != 0 || incoming_.confirmed_below() != 0) {
     env_->service->Submit(id_, {}, Sequence(incoming_.confirmed_below()));
   }
@@ -234,11 +235,10 @@ void SessionStream::Advance() {
   }
   backlog_.ReleaseTaken();
   if (!open_ || too_slow_) return;
-  if (backlog_.size() == 0) backlog_bytes_ = 0;
   if (half_closed_) {
     const bool answered = backlog_.idle() && unanswered_ping_ == 0 && (connected_ || !connect_seen_);
     if (answered) Close(grpc::Status::OK, /*by_peer=*/true);
-  } else if (!reading_ && !paused_ && backlog_.size() <= backlog_size_max_ && backlog_bytes_ <= kBacklogBytesMax) {
+  } else if (!reading_ && !paused_ && backlog_.size() <= backlog_size_max_ && backlog_.bytes() <= kBacklogBytesMax) {
     ReadNext();
   }
 }
@@ -365,13 +365,13 @@ void SessionStream::SendGathered() {
     gathered_.pop_front();
     gathered_bytes_ -= writing_->bytes;
     if (gathered_.empty()) flush_due_ = false;
-    StartWrite(writing_->message);
+    call_->Write(writing_->message);
     return;
   }
   flush_due_ = false;
   if (ending_ && !finished_) {
     finished_ = true;
-    Finish(final_status_);
+    call_->Finish(final_status_);
   }
 }
 

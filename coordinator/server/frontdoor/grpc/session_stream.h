@@ -1,6 +1,6 @@
-// One client's Session stream: a service::Connection over gRPC's callback API.
+// One client's Session stream: a service::Connection over a gRPC call (session_thread.h).
 //
-// Two kinds of threads meet here. The service calls on the loop; gRPC calls on threads of its own. What the loop gives
+// Two kinds of threads meet here. The service calls on the loop; gRPC calls on a thread of its own. What the loop gives
 // is gathered in ServerMessages of about 1 MB, handed to gRPC once per turn of the loop; when gRPC has finished writing
 // it takes what gathered meanwhile without waking the loop. A message read is handed to the loop whole, and its
 // requests are submitted as fast as the client reads the replies (request_backlog.h). The object deletes itself on the
@@ -56,18 +56,30 @@ struct StreamEnvironment {
   absl::Duration login_timeout = absl::Seconds(10);  // A12
 };
 
-class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1::ServerMessage>,
-                            public service::Connection {
+// gRPC's side of a SessionStream. One read and one write may be pending, and each keeps its message until it ends.
+class SessionCall {
  public:
-  // `peer` as grpc::ServerContext::peer() gives it. `proved`: by the connection (GrpcCaller).
-  SessionStream(const StreamEnvironment* environment, const std::string& peer,
+  virtual ~SessionCall() = default;
+  // Ends with OnReadDone.
+  virtual void Read(v1::ClientMessage* into) = 0;
+  // Ends with OnWriteDone, which is never called inside.
+  virtual void Write(const v1::ServerMessage* message) = 0;
+  // The last operation, even of a cancelled call; not while a write is pending. Ends with OnDone.
+  virtual void Finish(grpc::Status status) = 0;
+};
+
+class SessionStream final : public service::Connection {
+ public:
+  // `call` lives until OnDone. `peer` as grpc::ServerContext::peer() gives it. `proved`: by the connection
+  // (GrpcCaller).
+  SessionStream(const StreamEnvironment* environment, SessionCall* call, const std::string& peer,
                 std::vector<service::Credential> proved = {});
 
-  // gRPC's threads
-  void OnReadDone(bool ok) override;
-  void OnWriteDone(bool ok) override;
-  void OnCancel() override;
-  void OnDone() override;
+  // The call's thread
+  void OnReadDone(bool ok);
+  void OnWriteDone(bool ok);
+  void OnCancel();
+  void OnDone();
 
   // The loop
   void OnConnected(const service::ConnectResult& result) override;
@@ -92,7 +104,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   bool BeginLogin();
   void TakeMessage(size_t bytes);
   void TakeConnect();
-  void TakeRequests(size_t bytes);
+  void TakeRequests();
   bool Admit(const v1::Request& request);
   bool Authorize(std::string_view operation);
   void Advance();
@@ -107,6 +119,7 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   void ReadNext();
 
   const StreamEnvironment* const env_;
+  SessionCall* const call_;
 
   const std::string peer_;
   const std::string address_;  // of the client (peer_address.h)
@@ -131,7 +144,6 @@ class SessionStream final : public grpc::ServerBidiReactor<v1::ClientMessage, v1
   TaskScope scope_;
   size_t reply_bytes_max_ = kReplyBytesMax;
   RequestBacklog backlog_;
-  size_t backlog_bytes_ = 0;     // of the messages read since the backlog was last empty
   size_t backlog_size_max_ = 0;  // beyond it the client is not read
 
   // The reader's: gRPC fills it, then the loop has it until it asks for the next one.
