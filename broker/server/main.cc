@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "broker/server/config.h"
 #include "broker/server/config_check.h"
 #include "broker/server/listener_security.h"
@@ -96,6 +97,8 @@ std::vector<runtime::Mode> Modes() {
 }  // namespace synod::broker::server
 
 int main(int argc, char** argv) {
+  // Debian's Abseil checks the order of all locks by default, which costs gRPC a tenth of its time.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   return synod::runtime::Main({.name = "synod-broker",
                                .version = synod::kBuildVersion,
                                .summary = "one broker of a Synod cluster, compatible with the Kafka protocol.",

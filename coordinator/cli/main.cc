@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "broker/tools/cli/verbs.h"
 #include "broker/tools/schemas/decoder_main.h"
 #include "coordinator/base/build_version.h"
@@ -17,6 +18,8 @@
 #include "coordinator/cli/exit_code.h"
 
 int main(int argc, char** argv) {
+  // Debian's Abseil checks the order of all locks by default, which costs gRPC a tenth of its time.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   synod::schemas::RunIfDecoderProcess(argc, argv);
   // A reader that goes away (synod ls | head) ends us by a failed write, not by a signal in the middle of a session.
   signal(SIGPIPE, SIG_IGN);

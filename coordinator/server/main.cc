@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "broker/tools/console/kafka_api.h"
 #include "broker/tools/schemas/decoder_main.h"
 #include "coordinator/base/build_version.h"
@@ -151,6 +152,8 @@ std::vector<runtime::Mode> Modes() {
 }  // namespace synod::server
 
 int main(int argc, char** argv) {
+  // Debian's Abseil checks the order of all locks by default, which costs gRPC a tenth of its time.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   synod::schemas::RunIfDecoderProcess(argc, argv);
   return synod::runtime::Main(
       {.name = "synod-coordinator",
