@@ -20,7 +20,8 @@ constexpr OperationGroup kOperationTable[] = {
     // createSession, closeSession, ping, auth, sasl
     {Channel::kZooKeeperOpcode, Requirement::kNone, "-10 -11 11 100 102"},
     {Channel::kZooKeeperOpcode, Requirement::kIdentity,
-     "1 2 3 4 5 6 7 8 9 12 13 14 15 16 17 18 19 20 21 22 101 103 104 105 106 107"},
+     "1 2 3 4 5 6 7 8 9 12 13 14 15 16 17 18 19 20 21 22 101 103 104 105 106 107 "
+     "500 501 502 503 504 505 506"},
 
     // A Session stream can authenticate after it has connected, so its requests are checked instead. gRPC's own health
     // and reflection services are open.
@@ -38,8 +39,9 @@ constexpr OperationGroup kOperationTable[] = {
     {Channel::kGrpcMethod, Requirement::kIdentity, "synod.v1.Inspection.Overview"},
     {Channel::kGrpcMethod, Requirement::kOperator,
      "synod.v1.Inspection.Load synod.v1.Inspection.Subtrees synod.v1.Inspection.Slow synod.v1.Inspection.ListSessions "
-     "synod.v1.Inspection.GetSession"},
-    {Channel::kGrpcMethod, Requirement::kAdministrator, "synod.v1.Inspection.ExpireSession"},
+     "synod.v1.Inspection.GetSession synod.v1.Inspection.ListLimits"},
+    {Channel::kGrpcMethod, Requirement::kAdministrator,
+     "synod.v1.Inspection.ExpireSession synod.v1.Inspection.SetLimits"},
 
     {Channel::kGrpcRequest, Requirement::kNone, "authenticate close_session"},
     {Channel::kGrpcRequest, Requirement::kIdentity,
@@ -62,7 +64,7 @@ constexpr OperationGroup kOperationTable[] = {
      "GET:/api/v1/znode/watchers GET:/api/v1/brokers GET:/api/v1/topics GET:/api/v1/topic GET:/api/v1/topic/records "
      "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group GET:/api/v1/topic/record GET:/api/v1/topic/offsets "
      "GET:/api/v1/topic/consumers GET:/api/v1/traffic GET:/api/v1/transactions GET:/api/v1/acls "
-     "GET:/api/v1/broker/settings"},
+     "GET:/api/v1/broker/settings GET:/api/v1/limits"},
     // The brokers see the console's identity, not the visitor's.
     {Channel::kHttpRoute, Requirement::kAdministrator,
      "POST:/api/v1/topic POST:/api/v1/topic/settings POST:/api/v1/topic/records POST:/api/v1/group/offsets "

@@ -30,6 +30,7 @@ GET /history
 GET /load
 GET /subtrees?path=/
 GET /slow
+GET /limits
 GET /sessions
 GET /session?id={{session}}
 GET /znode/watchers?path=/console

@@ -94,6 +94,34 @@ def the_load_page_names_the_hot_path_and_its_client(s):
     equal(s.browser.location(), ("/ui/load", {"by": "writes"}))
 
 
+def a_limited_tenant_is_named(s):
+    s.leader_and_followers()
+    user = "<b>eve"
+    s.site.synod("limit", "set", f"digest:{user}", "--watches", 0, admin=True)
+    client = s.connect()
+    try:
+        client.add_auth("digest", f"{user}:secret")
+        client.sync("/")
+
+        def refuse():
+            client.exists_async(HOT, watch=lambda event: None).wait(SECONDS)
+
+        refuse()
+        s.open_overview(s.servers[0])
+        s.browser.see(f"digest:{user} was refused by its limit on watches (0).")
+        refuse()
+        s.browser.open(s.servers[0], "/ui/load")
+        row = [f"digest:{user}", "watches", "0", "0", "each coordinator", "refused"]
+        s.browser.wait(lambda: s.browser.rows("Limits for tenants") == [row], "the limit's row")
+        refuse()
+        s.open_overview(s.servers[2])
+        s.browser.see("a limit has delayed or refused a tenant")
+        s.browser.see_no(user)
+    finally:
+        client.stop()
+        s.site.synod("limit", "delete", f"digest:{user}", admin=True)
+
+
 def no_page_scrolls_sideways_on_a_phone(s):
     s.client.create(HOT + "/" + "ephemeral" * 20, ephemeral=True)
     s.browser.resize(NARROW)
@@ -219,6 +247,6 @@ def the_page_notices_a_server_that_hangs_and_its_return(s):
 if __name__ == "__main__":
     sys.exit(main("console-browser-overview", (State, [checked(test) for test in (
         the_overview_shows_the_servers_and_moves, the_load_page_names_the_hot_path_and_its_client, no_page_scrolls_sideways_on_a_phone,
-        the_default_level_shows_health_but_no_data, an_administrator_expires_a_session_with_the_keyboard,
+        a_limited_tenant_is_named, the_default_level_shows_health_but_no_data, an_administrator_expires_a_session_with_the_keyboard,
         a_follower_shows_the_election_after_the_leader_is_killed, a_killed_leader_leaves_links_to_the_other_servers,
         every_page_says_that_there_is_no_quorum, the_page_notices_a_server_that_hangs_and_its_return)])))

@@ -1,16 +1,21 @@
 """The ensemble-wide view: what clients do on one server is seen from the others, and the overview stays true through failures."""
+import contextlib
 import json
 import logging
 import re
+import shlex
 import signal
+import socket
 import sys
 import time
 from pathlib import Path
 
 from kazoo.client import KazooClient, KazooState
-from kazoo.security import make_digest_acl
+from kazoo.exceptions import ZookeeperError
+from kazoo.security import make_digest_acl, make_digest_acl_credential
 
 from tests import ROOT
+from tests.harness import wire
 from tests.harness.console_api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
 
 SECONDS = 60
@@ -194,6 +199,83 @@ def an_expiry_reaches_the_client_and_the_audit_log(ensemble):
     eventually(lambda: results() == ["invoked", "success", "invoked", "failure"], "both attempts are audited", SECONDS)
 
 
+def limits_of(site):
+    return {tenant["subject"]: {use["resource"]: use["limit"] for use in tenant["limits"]}
+            for tenant in json.loads(site.synod("limit", "list", "--json").stdout)["tenants"]}
+
+
+def the_manual_s_commands_set_limits_and_are_audited(ensemble):
+    site = ensemble.site
+    equal(site.synod("limit", "list").stdout, "No limits are set.\n")
+    check("needs an administrator" in site.synod("limit", "set", "default", "--watches", 1, code=1).stderr, "the refusal says why")
+    block, = re.findall(r"```sh\n(.*?)```", Path(ROOT, "docs/tenants.md").read_text(encoding="utf-8"), re.DOTALL)
+    text = "".join(site.synod(*shlex.split(line, comments=True)[1:], admin=True, servers=ensemble.servers[2:]).stdout
+                   for line in block.splitlines())
+    for row in (r"default +requests +2000/s +\d+/s +each coordinator", r"ip:10.1.0.0/16 +write-bytes +5.0 MiB/s",
+                r"ip:10.1.0.0/16 +ephemerals +10000 +0 +all coordinators", r"sasl:solr +watches +unlimited"):
+        check(re.search(row, text), f"{row} is not in:\n{text}")
+    wanted = {"default": {"requests": 2000, "watches": 100000}, "ip:10.1.0.0/16": {"write-bytes": 5 << 20, "ephemerals": 10000}}
+    eventually(lambda: limits_of(site) == wanted, "the limits are as the commands left them", SECONDS)
+    refused = site.synod("limit", "delete", "sasl:solr", admin=True, servers=ensemble.servers[2:], code=1)
+    check("sasl:solr has no limits" in refused.stderr, refused.stderr)
+    for words, error in ((("default",), "needs one of"), (("default", "--requests", 0), "from 1"), (("default", "--watches", "1K"), '"1K"'),
+                         (("default", "--write-bytes", "-5"), '"-5"'), (("alice", "--watches", 1), "not a valid subject"),
+                         (("digest:alice:secret", "--watches", 1), "not by a password")):
+        said = site.synod("limit", "set", *words, admin=True, code=2).stderr
+        check(error in said and "secret" not in said, f"{words}: {said}")
+
+    def audited():
+        lines = map(json.loads, Path(ensemble.servers[2].data, "audit.log").read_text(encoding="utf-8").split("\n")[:-1])
+        return [(line["operation"], line["result"], line.get("detail", "")[:17]) for line in lines if line.get("resource") == "sasl:solr"]
+
+    eventually(lambda: audited() == [
+        ("setLimits", "invoked", "watches=unlimited"), ("setLimits", "success", "watches=unlimited"), ("deleteLimits", "invoked", ""),
+        ("deleteLimits", "success", ""), ("deleteLimits", "invoked", ""), ("deleteLimits", "failure", "sasl:solr has no ")],
+        "the changes are audited", SECONDS)
+
+
+def a_limited_tenant_is_named_everywhere_without_its_hash(ensemble):
+    site, credential = ensemble.site, make_digest_acl_credential("alice", "secret")
+    ensemble.healthy()
+    shown = site.synod("limit", "set", f"digest:{credential}", "--watches", 1, admin=True).stdout
+    ensemble.alice.sync("/")
+    ensemble.alice.get("/hot", watch=lambda event: None)
+    refused = ensemble.alice.get_async("/private", watch=lambda event: None)
+    check(refused.wait(SECONDS) and isinstance(refused.exception, ZookeeperError), f"the second watch: {refused.exception!r}")
+    note = "In the last minute, digest:alice was refused by its limit on watches (1)."
+    limits = await_reply(ensemble.api, "/limits", lambda reply: reply["notes"] == [note])
+    equal(limits["tenants"], [{"subject": "digest:alice", "configured": True, "any_password": False,
+                               "limits": [{"resource": "watches", "limit": 1, "scope": "coordinator", "used": 1, "limited": True}]}])
+    overview = await_reply(ensemble.api, "/overview", lambda reply: reply["tenants_limited"] and reply["health"]["level"] == "ok")
+    check("alice" not in str(overview), "the overview is open to everybody")
+    asked = {"servers": ensemble.servers[2:]}
+    equal(json.loads(site.synod("health", "--json", **asked).stdout)["limits"], limits, "the JSON of health")
+    for text, wanted in ((site.synod("health", **asked).stdout, note), (site.synod("top", **asked).stdout, note),
+                         (site.synod("limit", "list", **asked).stdout, "refused"),
+                         (ensemble.servers[0].page("/metrics"), 'synod_tenant_limited{tenant="digest:alice",resource="watches"} 1')):
+        check(wanted in text, f"{wanted} is not in:\n{text}")
+        shown += text
+    for server in ensemble.servers:
+        shown += server.log() + Path(server.data, "audit.log").read_text(encoding="utf-8")
+    check(credential.split(":")[1] not in shown, "the hash is shown")
+
+
+def a_short_resource_is_a_warning_that_names_its_largest_holder(site):
+    (server,) = site.start_ensemble(1, {"admin.console.access": "read", "maxCnxns": 40, "maxSessionTimeout": 600_000})
+    with contextlib.ExitStack() as stack:
+        for _ in range(33):
+            connection = stack.enter_context(socket.create_connection(("127.0.0.1", server.port), source_address=("127.0.0.7", 0)))
+            connection.sendall(wire.frame(wire.connect_request(timeout=600_000, read_only=None)))
+            check(connection.recv(4), "the session is granted")
+        await_overview(server, "warning", "Server 1 is short of connections")
+        for text in (site.synod("health", code=1).stdout, site.synod("limit", "list").stdout, site.synod("top").stdout):
+            check("of its connections. The largest holder is 127.0.0.7, with 82%." in text, text)
+        (shortage,) = Api(server).get("/limits")["shortages"]
+        equal((shortage["resource"], shortage["largest_holder"], shortage["held"]), ("connections", "127.0.0.7", 33))
+        check('synod_shared_largest_holder{resource="connections",address="127.0.0.7"} 33\n' in server.page("/metrics"), "the metric")
+    await_overview(server, "ok", "healthy")
+
+
 def a_frozen_leader_is_reported_and_does_not_believe_itself(ensemble):
     ensemble.disconnect()
     leader, followers = ensemble.healthy()
@@ -243,6 +325,8 @@ def without_a_quorum_it_says_which_servers_to_start(ensemble):
     equal(Api(survivor).get("/sessions")["missing_servers"], [server.id for server in down])
     error = Api(survivor, TOKEN).fails(503, "NoQuorum", "DELETE", "/session", id="0x1")
     equal(error["may_have_been_done"], False)
+    refused = ensemble.site.synod("--timeout", "5s", "limit", "set", "default", "--watches", 1, servers=[survivor], admin=True, code=3)
+    check("were not changed" in refused.stderr, refused.stderr)
     for server in down:
         server.start().wait_ready()
     ensemble.healthy()
@@ -259,7 +343,8 @@ def the_advice_names_existing_pages(_):
 
 
 if __name__ == "__main__":
-    sys.exit(main("console_ensemble", (lambda site: site, [the_advice_names_existing_pages]), *alone(
+    without_ensemble = [the_advice_names_existing_pages, a_short_resource_is_a_warning_that_names_its_largest_holder]
+    sys.exit(main("console_ensemble", (lambda site: site, without_ensemble), *alone(
         Ensemble,
         every_server_reports_a_healthy_ensemble,
         a_hot_path_and_its_client_are_found_from_another_server,
@@ -269,6 +354,8 @@ if __name__ == "__main__":
         watchers_of_all_servers_are_listed,
         the_largest_subtrees_respect_acls,
         an_expiry_reaches_the_client_and_the_audit_log,
+        the_manual_s_commands_set_limits_and_are_audited,
+        a_limited_tenant_is_named_everywhere_without_its_hash,
         a_frozen_leader_is_reported_and_does_not_believe_itself,
         a_killed_leader_leaves_an_election_and_its_past,
         without_a_quorum_it_says_which_servers_to_start,

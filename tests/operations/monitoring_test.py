@@ -50,6 +50,8 @@ CASES = [
     ("CoordinatorDiskLow", "coordinator", {"synod_disk_free_bytes/1": f"{10**11}-{5 * 10**8}x90"}),
     ("", "coordinator", {"synod_memory_limit_bytes": 2000}),
     ("MemoryLimitNear", "coordinator", {"synod_memory_limit_bytes": 1000}),
+    ("", "coordinator", {"synod_shared_used": 800, "synod_shared_capacity": 1000}),
+    ("SharedResourceShort", "coordinator", {"synod_shared_used/2": 801, "synod_shared_capacity": 1000}),
     ("DamagedLog", "coordinator", {"synod_damaged_records/3": 2}),
     ("SlowSyncs", "coordinator", {"fsynctime_sum/2": "0+20000x90"}),
     ("ApplyStalled", "coordinator", {"synod_applied_index/2": 7}),

@@ -82,6 +82,8 @@ RPCS = {
     "Inspection.ListSessions": (ADMIN, {}, "OK"),
     "Inspection.GetSession": (ADMIN, {}, "NOT_FOUND"),
     "Inspection.ExpireSession": (ADMIN, {}, "NOT_FOUND"),
+    "Inspection.ListLimits": (ADMIN, {}, "OK"),
+    "Inspection.SetLimits": (ADMIN, {}, "INVALID_ARGUMENT"),
 }
 
 WRITES = "create delete set_data check multi set_acl delete_tree txn raise_sequence jump_zxid set_stat raise_zxid"

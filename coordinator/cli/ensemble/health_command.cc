@@ -24,6 +24,8 @@ int CheckHealth(Environment& env) {
     (void)env.Fail(overview.status());
     return kExitUnavailable;
   }
+  absl::StatusOr<v1::ListLimitsReply> limits;
+  if (HasLimitNotes(*overview)) limits = client->ListLimits();
   const BrokerReports brokers = monitor->Read(overview->quorum(), [&] { return interrupts.interrupted(); });
   if (interrupts.interrupted()) return env.Interrupted();
 
@@ -34,7 +36,7 @@ int CheckHealth(Environment& env) {
   constexpr const char* kLevels[] = {"ok", "warning", "critical"};
   constexpr int kCodes[] = {kExitOk, kExitRefused, kExitUnavailable};
   if (env.settings.json) {
-    env.io.out << HealthJson(kLevels[rank], *overview, brokers) << std::endl;
+    env.io.out << HealthJson(kLevels[rank], *overview, brokers, limits) << std::endl;
     return kCodes[rank];
   }
   Dashboard dashboard;
@@ -44,6 +46,7 @@ int CheckHealth(Environment& env) {
     dashboard.sentences.push_back(
         {"No brokers were found " + (env.Chroot().empty() ? "in this ensemble" : "under " + env.Chroot()) + "."});
   }
+  AddLimitSentences(*overview, limits, &dashboard);
   env.io.out << "Health: " << kLevels[rank] << "\n" << DashboardText(dashboard) << std::flush;
   return kCodes[rank];
 }
@@ -56,8 +59,8 @@ void AddHealth(CLI::App& app, Environment& env, Run& run) {
   verb->footer(
       "One coordinator's address is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
       "the security.protocol of --command-config (default PLAINTEXT) must respond.\n"
-      "Exit codes: 0 ok; 1 warning: something is down or behind, or a loss is not acknowledged; 3 critical:\n"
-      "something does not serve, or the state could not be read.\n"
+      "Exit codes: 0 ok; 1 warning: something is down, behind or short, clocks differ, or a loss is not acknowledged;\n"
+      "3 critical: something does not serve, or the state could not be read.\n"
       "Examples:\n"
       "  synod health\n"
       "  synod --servers zk1:2181/kafka --json health");

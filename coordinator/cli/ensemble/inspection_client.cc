@@ -20,6 +20,7 @@ constexpr absl::Duration kInspectionAttemptTimeout = absl::Seconds(3);
 constexpr absl::Duration kSubtreeScanTimeout = absl::Seconds(30);
 constexpr char kNoTlsMatch[] = "cannot connect to any server: ";
 constexpr char kNoInspection[] = "this coordinator's version does not report load and sessions; upgrade it";
+constexpr char kNoLimits[] = "this coordinator's version has no limits for tenants; upgrade it to 0.5 or later";
 
 // Whether the server gave no answer. The transport's errors are in gRPC's words, so they are known by what they lack.
 bool IsUnanswered(const client::CallOutcome& outcome) {
@@ -29,8 +30,9 @@ bool IsUnanswered(const client::CallOutcome& outcome) {
          absl::IsInternal(status);
 }
 
-absl::Status InspectionStatus(const absl::Status& status) {
-  if (absl::IsUnimplemented(status)) return absl::UnimplementedError(kNoInspection);
+absl::Status InspectionStatus(const std::string& method, const absl::Status& status) {
+  if (absl::IsUnimplemented(status))
+    return absl::UnimplementedError(method.ends_with("Limits") ? kNoLimits : kNoInspection);
   if (absl::IsDeadlineExceeded(status)) return absl::UnavailableError("no response in time");
   if (absl::IsCancelled(status)) return absl::UnavailableError("the coordinator ended the call");
   if (absl::IsResourceExhausted(status) || absl::IsUnknown(status) || absl::IsInternal(status))
@@ -110,7 +112,7 @@ absl::StatusOr<Reply> InspectionClient::Call(const std::string& method, Request 
     const size_t server = (first + i) % addresses_.size();
     const client::CallOutcome outcome = Send(addresses_[server], method, bytes, timeout);
     if (uncertain != nullptr && outcome.sent && IsUnanswered(outcome)) *uncertain = true;
-    absl::Status status = InspectionStatus(outcome.status);
+    absl::Status status = InspectionStatus(method, outcome.status);
     if (status.ok()) {
       Reply reply;
       if (!reply.ParseFromString(outcome.reply)) return absl::InternalError("the coordinator sent a malformed message");
@@ -193,15 +195,28 @@ absl::StatusOr<v1::GetSessionReply> InspectionClient::GetSession(uint64_t id, co
   return Call<v1::GetSessionReply>("GetSession", std::move(request), attempt_timeout_);
 }
 
-absl::Status InspectionClient::ExpireSession(uint64_t id, bool* uncertain) {
-  v1::ExpireSessionRequest request;
-  request.set_id(id);
+template <typename Reply, typename Request>
+absl::Status InspectionClient::Change(const std::string& method, const Request& request, bool* uncertain) {
   const absl::Duration deadline = client::MonotonicNow() + timeout_;
   absl::Status status;
   do {
-    status = Call<v1::ExpireSessionReply>("ExpireSession", request, timeout_, uncertain).status();
+    status = Call<Reply>(method, request, timeout_, uncertain).status();
   } while (ShouldRetry(status, deadline));
   return status;
+}
+
+absl::Status InspectionClient::ExpireSession(uint64_t id, bool* uncertain) {
+  v1::ExpireSessionRequest request;
+  request.set_id(id);
+  return Change<v1::ExpireSessionReply>("ExpireSession", request, uncertain);
+}
+
+absl::StatusOr<v1::ListLimitsReply> InspectionClient::ListLimits() {
+  return Call<v1::ListLimitsReply>("ListLimits", v1::ListLimitsRequest(), attempt_timeout_);
+}
+
+absl::Status InspectionClient::SetLimits(const v1::SetLimitsRequest& request, bool* uncertain) {
+  return Change<v1::SetLimitsReply>("SetLimits", request, uncertain);
 }
 
 std::string SessionIdText(uint64_t id) { return absl::StrCat("0x", absl::Hex(id)); }

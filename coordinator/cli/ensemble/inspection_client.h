@@ -36,6 +36,9 @@ class InspectionClient {
   absl::StatusOr<v1::GetSessionReply> GetSession(uint64_t id, const std::string& after);
   // Tries again until the timeout while there is no quorum. `uncertain` is set if an attempt had no known outcome.
   absl::Status ExpireSession(uint64_t id, bool* uncertain);
+  absl::StatusOr<v1::ListLimitsReply> ListLimits();
+  // Tries again like ExpireSession.
+  absl::Status SetLimits(const v1::SetLimitsRequest& request, bool* uncertain);
 
   // Whether the error of a call will stay: a refusal, an older version, or a TLS mismatch with every server.
   static bool IsLasting(const absl::Status& status);
@@ -46,6 +49,8 @@ class InspectionClient {
   template <typename Reply, typename Request>
   absl::StatusOr<Reply> Call(const std::string& method, Request request, absl::Duration timeout,
                              bool* uncertain = nullptr);
+  template <typename Reply, typename Request>
+  absl::Status Change(const std::string& method, const Request& request, bool* uncertain);
   std::shared_ptr<client::StreamLoop> ConnectionTo(const std::string& server);
   client::CallOutcome Send(const std::string& server, const std::string& method, const std::string& request,
                            absl::Duration timeout);

@@ -35,6 +35,7 @@ int PrintTopOnce(Environment& env, InspectionClient& client, BrokerMonitor& moni
   report.time_ms = absl::ToUnixMillis(absl::Now());
   report.load = client.Load(report.by, static_cast<uint32_t>(report.limit));
   report.slow = client.Slow();
+  if (HasLimitNotes(*report.overview)) report.limits = client.ListLimits();
   report.subtrees = client.Subtrees(report.subtrees_by, static_cast<uint32_t>(report.limit));
   report.subtrees_time_ms = absl::ToUnixMillis(absl::Now());
   report.brokers = monitor.Read(report.overview->quorum(), [&env] { return env.interrupted(); });

@@ -1,8 +1,9 @@
-// The JSON of `synod top` and `synod health`. Its parts have the fields of the console's API.
+// The JSON of `synod top`, `synod health` and `synod limit list`. Its parts have the fields of the console's API.
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "coordinator/access/tenant_limits.h"
 #include "coordinator/cli/ensemble/inspection_client.h"
 #include "coordinator/cli/ensemble/top_report.h"
 #include "coordinator/cli/json_output.h"
@@ -51,7 +52,9 @@ JsonValue TopOverviewJson(const v1::OverviewReply& reply) {
           {"znodes", reply.znodes()},
           {"sessions", reply.sessions()},
           {"watches", reply.watches()},
-          {"connections", reply.connections()}};
+          {"connections", reply.connections()},
+          {"tenants_limited", reply.tenants_limited()},
+          {"resources_short", reply.resources_short()}};
 }
 
 JsonValue TopLoadJson(const v1::LoadReply& reply) {
@@ -92,6 +95,42 @@ JsonValue TopSlowJson(const v1::SlowReply& reply, size_t limit) {
   return {{"operations", std::move(operations)}, {"missing_servers", TopArray(reply.missing_servers())}};
 }
 
+JsonValue TopTenantJson(const v1::TenantLimits& tenant) {
+  JsonValue limits = JsonValue::array();
+  for (const v1::LimitUse& use : tenant.limits()) {
+    limits.push_back({{"resource", use.resource()},
+                      {"limit", TopOptional(use.limit() != access::kUnlimited, use.limit())},
+                      {"scope", use.scope()},
+                      {"used", use.used()},
+                      {"limited", use.limited()}});
+  }
+  return {{"subject", tenant.subject()},
+          {"configured", tenant.configured()},
+          {"any_password", tenant.any_password()},
+          {"limits", std::move(limits)}};
+}
+
+JsonValue TopLimitsJson(const v1::ListLimitsReply& reply) {
+  JsonValue tenants = JsonValue::array();
+  for (const v1::TenantLimits& tenant : reply.tenants()) tenants.push_back(TopTenantJson(tenant));
+  JsonValue shortages = JsonValue::array();
+  for (const v1::Shortage& shortage : reply.shortages()) {
+    shortages.push_back({{"server_id", shortage.server_id()},
+                         {"resource", shortage.resource()},
+                         {"used", shortage.used()},
+                         {"capacity", shortage.capacity()},
+                         {"largest_holder", shortage.largest_holder()},
+                         {"held", shortage.held()},
+                         {"session", TopOptional(shortage.has_session(), SessionIdText(shortage.session()))}});
+  }
+  return {{"tenants", std::move(tenants)},
+          {"shortages", std::move(shortages)},
+          {"notes", TopArray(reply.notes())},
+          {"truncated", reply.truncated()},
+          {"missing_servers", TopArray(reply.missing_servers())},
+          {"outdated_servers", TopArray(reply.outdated_servers())}};
+}
+
 JsonValue TopBrokersJson(const BrokerReports& reports) {
   if (!reports.ok()) return nullptr;
   JsonValue clusters = JsonValue::array();
@@ -117,12 +156,16 @@ JsonValue TopBrokersError(const BrokerReports& reports) {
 
 }  // namespace
 
-std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers) {
+std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers,
+                       const absl::StatusOr<v1::ListLimitsReply>& limits) {
   return JsonText({{"level", level},
                    {"overview", TopOverviewJson(overview)},
                    {"brokers", TopBrokersJson(brokers)},
-                   {"brokers_error", TopBrokersError(brokers)}});
+                   {"brokers_error", TopBrokersError(brokers)},
+                   {"limits", limits.ok() ? TopLimitsJson(*limits) : JsonValue()}});
 }
+
+std::string LimitsJson(const v1::ListLimitsReply& limits) { return JsonText(TopLimitsJson(limits)); }
 
 std::string TopJson(const TopReport& report) {
   return JsonText({{"time_ms", report.time_ms},
@@ -131,7 +174,8 @@ std::string TopJson(const TopReport& report) {
                    {"subtrees", report.subtrees.ok() ? TopSubtreesJson(*report.subtrees) : JsonValue()},
                    {"slow", report.slow.ok() ? TopSlowJson(*report.slow, report.limit) : JsonValue()},
                    {"brokers", TopBrokersJson(report.brokers)},
-                   {"brokers_error", TopBrokersError(report.brokers)}});
+                   {"brokers_error", TopBrokersError(report.brokers)},
+                   {"limits", report.limits.ok() ? TopLimitsJson(*report.limits) : JsonValue()}});
 }
 
 }  // namespace synod::cli

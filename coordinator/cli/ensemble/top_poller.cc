@@ -70,9 +70,11 @@ void TopPoller::PollLoad() {
     const int64_t time_ms = absl::ToUnixMillis(absl::Now());
     absl::StatusOr<v1::LoadReply> load;
     absl::StatusOr<v1::SlowReply> slow;
+    absl::StatusOr<v1::ListLimitsReply> limits;
     if (overview.ok()) {
       load = client_.Load(by, limit_);
       slow = client_.Slow();
+      if (HasLimitNotes(*overview)) limits = client_.ListLimits();
     }
     lock.lock();
     if (overview.ok()) report_.time_ms = time_ms;
@@ -80,6 +82,7 @@ void TopPoller::PollLoad() {
     report_.overview = std::move(overview);
     report_.load = std::move(load);
     report_.slow = std::move(slow);
+    report_.limits = std::move(limits);
     changed_ = true;
     interrupts_.Wake();
     wake_.notify_all();

@@ -154,6 +154,20 @@ std::vector<std::pair<std::string, v1::LoadOrder>> LoadOrderNames() {
           {"watches", v1::LOAD_ORDER_WATCHES}};
 }
 
+bool HasLimitNotes(const v1::OverviewReply& overview) {
+  return overview.tenants_limited() || overview.resources_short();
+}
+
+void AddLimitSentences(const v1::OverviewReply& overview, const absl::StatusOr<v1::ListLimitsReply>& limits,
+                       Dashboard* dashboard) {
+  if (limits.ok()) {
+    for (const std::string& note : limits->notes()) dashboard->sentences.push_back({note});
+  } else if (overview.tenants_limited()) {
+    dashboard->sentences.push_back(
+        {"In the last minute, a limit has delayed or refused a tenant; `synod limit list` names it."});
+  }
+}
+
 Dashboard TopDashboard(const TopReport& report) {
   using Tone = Dashboard::Tone;
   Dashboard dashboard;
@@ -173,6 +187,7 @@ Dashboard TopDashboard(const TopReport& report) {
   const v1::EnsembleHealth& health = overview.health();
   AddHealthSentences(health.level(), health.summary(), health.advice(), &dashboard);
   if (!absl::IsUnknown(report.brokers.status())) AddBrokerSentences(report.brokers, &dashboard);
+  AddLimitSentences(overview, report.limits, &dashboard);
   dashboard.sentences.push_back(
       {absl::StrCat(TopClock(report.time_ms), " UTC: ", TopCount(overview.znodes(), "znode"), ", ",
                     TopCount(overview.sessions(), "session"), ", ", TopCount(overview.connections(), "connection"),

@@ -25,15 +25,25 @@ struct TopReport {
   absl::StatusOr<v1::SubtreesReply> subtrees;
   absl::StatusOr<v1::SlowReply> slow;
   BrokerReports brokers;
+  absl::StatusOr<v1::ListLimitsReply> limits;  // asked for only if HasLimitNotes
 };
 
 // The values of --by, in the order of their numbers.
 std::vector<std::pair<std::string, v1::LoadOrder>> LoadOrderNames();
 
+// Whether ListLimits has a tenant or a largest holder to name.
+bool HasLimitNotes(const v1::OverviewReply& overview);
+// `limits` is an error if the caller may not see clients.
+void AddLimitSentences(const v1::OverviewReply& overview, const absl::StatusOr<v1::ListLimitsReply>& limits,
+                       Dashboard* dashboard);
+
 Dashboard TopDashboard(const TopReport& report);
 // One line. A part that could not be read is null. REQUIRES: report.overview.ok().
 std::string TopJson(const TopReport& report);
 // The line of `synod health --json`.
-std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers);
+std::string HealthJson(const std::string& level, const v1::OverviewReply& overview, const BrokerReports& brokers,
+                       const absl::StatusOr<v1::ListLimitsReply>& limits);
+// The line of `synod limit list --json`.
+std::string LimitsJson(const v1::ListLimitsReply& limits);
 
 }  // namespace synod::cli

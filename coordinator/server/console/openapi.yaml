@@ -68,6 +68,13 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/SlowOperations"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /limits:
+    get:
+      summary: The limits for tenants, their use, and the shared resources that are short
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Limits"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /sessions:
     get:
       summary: A page of the ensemble's sessions, by id
@@ -531,7 +538,7 @@ components:
 
     Overview:
       type: object
-      required: [health, quorum, leader_id, term, failures_tolerated, servers, znodes, sessions, watches, connections]
+      required: [health, quorum, leader_id, term, failures_tolerated, servers, znodes, sessions, watches, connections, tenants_limited, resources_short]
       properties:
         health: {$ref: "#/components/schemas/Health"}
         quorum: {type: boolean}
@@ -543,6 +550,8 @@ components:
         sessions: {type: integer}
         watches: {type: integer}
         connections: {type: integer}
+        tenants_limited: {type: boolean, description: A limit has delayed or refused a tenant in the last minute. /limits names it}
+        resources_short: {type: boolean, description: A shared resource is short. /limits names its largest holder}
     Server:
       type: object
       required: [id, address, voter, role, self, report]
@@ -654,6 +663,44 @@ components:
         path: {type: [string, "null"]}
         duration_ms: {type: number}
         session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}]}
+    Limits:
+      type: object
+      required: [tenants, shortages, notes, truncated, missing_servers, outdated_servers]
+      properties:
+        tenants: {type: array, items: {$ref: "#/components/schemas/Tenant"}}
+        shortages: {type: array, items: {$ref: "#/components/schemas/Shortage"}}
+        notes: {type: array, items: {type: string}, description: Sentences that name the largest holders and who is limited}
+        truncated: {type: boolean, description: "The use of some tenants is missing, because there are too many"}
+        missing_servers: {type: array, items: {type: integer}}
+        outdated_servers: {type: array, items: {type: integer}, description: They run a release that enforces no limits}
+    Tenant:
+      type: object
+      required: [subject, configured, any_password, limits]
+      properties:
+        subject: {type: string, description: "default, ip:RANGE or scheme:id; of a digest identity only the user"}
+        configured: {type: boolean, description: "False for default:ADDRESS, an address that the default has limited"}
+        any_password: {type: boolean, description: A digest user that was named without its hash}
+        limits: {type: array, items: {$ref: "#/components/schemas/LimitUse"}}
+    LimitUse:
+      type: object
+      required: [resource, limit, scope, used, limited]
+      properties:
+        resource: {type: string, description: "requests or write-bytes, both per second; watches, ephemerals or connections"}
+        limit: {type: [integer, "null"], description: Null if it is unlimited}
+        scope: {type: string, enum: [coordinator, ensemble], description: "Whether each coordinator counts for itself, or all together"}
+        used: {type: integer, description: "On the server where it is highest; of the default, by the busiest address"}
+        limited: {type: boolean, description: It has delayed or refused the tenant in the last minute}
+    Shortage:
+      type: object
+      required: [server_id, resource, used, capacity, largest_holder, held, session]
+      properties:
+        server_id: {type: integer}
+        resource: {type: string, description: "watch_bytes, watch_streams or connections"}
+        used: {type: integer}
+        capacity: {type: integer}
+        largest_holder: {type: string, description: A client address}
+        held: {type: integer, description: By the largest holder}
+        session: {oneOf: [{$ref: "#/components/schemas/Hex"}, {type: "null"}], description: Of watch_bytes; the largest session of that address}
     Sessions:
       type: object
       required: [sessions, total, next, missing_servers]

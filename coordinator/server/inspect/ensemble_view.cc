@@ -63,6 +63,10 @@ ServerView ViewOfServer(const v1::PeerState::Member& member, const Answers& answ
   server.voter = member.voter();
   server.pending = member.pending();
   server.state = StateOf(answers, server.id);
+  if (server.state != nullptr && server.state->has_clock_ms()) {
+    const absl::Duration clock = absl::Milliseconds(server.state->clock_ms());
+    server.clock = {clock - answers.received.at(server.id).at, clock - answers.asked_at};
+  }
   const auto missing = answers.missing.find(server.id);
   const Absence absence = missing == answers.missing.end() ? Absence::kDisconnected : missing->second;
   server.reachable = server.state != nullptr || absence == Absence::kUnsupported;

@@ -6,10 +6,17 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "coordinator/server/inspect/answers.h"
 #include "synod/v1/inspection.pb.h"
 
 namespace synod::inspect {
+
+// A server's wall clock minus the monotonic clock of the server that asked. It was read between the query and the
+// answer, so only its bounds are known.
+struct ClockOffset {
+  absl::Duration min, max;
+};
 
 struct ServerView {
   uint32_t id = 0;
@@ -20,6 +27,7 @@ struct ServerView {
   bool reachable = false;                // from this server: it answered, or is too old to answer but connected
   bool up = false;                       // it follows the leader; without a quorum, it can take part in an election
   std::optional<uint64_t> lag;           // in entries
+  std::optional<ClockOffset> clock;      // release 0.4 reports none
 };
 
 // Points into the answers that it was made from.

@@ -6,11 +6,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/server/inspect/ensemble_view.h"
+#include "coordinator/server/inspect/limits.h"
 
 namespace synod::inspect {
 namespace {
@@ -20,6 +23,7 @@ using Ids = std::vector<uint32_t>;
 
 constexpr uint64_t kLaggingEntries = 1000;
 constexpr uint64_t kLongElectionMs = 10'000;
+constexpr absl::Duration kClockDifferenceMax = absl::Minutes(1);
 constexpr char kSeeDown[] = " See docs/troubleshooting.md#a-coordinator-is-down.";
 constexpr char kSeeSlow[] = " See docs/troubleshooting.md#slow-disks-and-stalls.";
 constexpr char kSeeFullDisk[] = " See docs/runbooks.md#full-disk.";
@@ -203,6 +207,24 @@ Finding CheckDisks(const EnsembleView& view) {
                   absl::StrCat("Free some space before writes are refused.", kSeeFullDisk));
 }
 
+// The overview is open to everybody, so it names no client.
+Finding CheckSharedResources(const EnsembleView& view) {
+  for (const ServerView& server : view.servers) {
+    if (server.state == nullptr || server.state->short_resources().empty()) continue;
+    const std::string& resource = server.state->short_resources(0);
+    const Ids ids = ServersWhere(view, [&resource](const ServerView& s) {
+      return s.state != nullptr && absl::c_linear_search(s.state->short_resources(), resource);
+    });
+    const ResourceText text = DescribeSharedResource(resource);
+    return HealthOf("warning",
+                    absl::StrCat(Subject(ids), " short of ", text.name, "; the largest holders will be refused first."),
+                    absl::StrCat("Repair or limit the largest holder, which `synod limit list` names",
+                                 text.key.empty() ? "" : ", or raise " + text.key,
+                                 ". See docs/troubleshooting.md#a-shared-resource-is-short."));
+  }
+  return std::nullopt;
+}
+
 Finding CheckMembershipChange(const EnsembleView& view) {
   constexpr char kAdvice[] =
       "`synod ensemble members` shows the state of each server. See "
@@ -251,10 +273,30 @@ Finding CheckMigration(const EnsembleView& view) {
                   "Cut over with `synod migrate --finish`. See docs/migration.md#the-cut-over.");
 }
 
+// Counts only the difference that the time an answer took cannot explain.
+Finding CheckClocks(const EnsembleView& view) {
+  const ServerView* ahead = nullptr;
+  const ServerView* behind = nullptr;
+  for (const ServerView& server : view.servers) {
+    if (!server.clock) continue;
+    if (ahead == nullptr || server.clock->min > ahead->clock->min) ahead = &server;
+    if (behind == nullptr || server.clock->max < behind->clock->max) behind = &server;
+  }
+  if (ahead == nullptr || behind == nullptr) return std::nullopt;
+  const absl::Duration difference = ahead->clock->min - behind->clock->max;
+  if (difference <= kClockDifferenceMax) return std::nullopt;
+  return HealthOf("warning",
+                  absl::StrCat("The clock of server ", ahead->id, " is ", absl::ToInt64Seconds(difference),
+                               " seconds ahead of that of server ", behind->id, "."),
+                  "Synchronize the clocks of all servers, for example with NTP. See "
+                  "docs/troubleshooting.md#the-clocks-differ.");
+}
+
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
-  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckServersUp,
-                           CheckDisks, CheckMembershipChange, CheckFollowers, CheckMigration}) {
+  for (const auto check :
+       {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckServersUp, CheckDisks,
+        CheckSharedResources, CheckMembershipChange, CheckFollowers, CheckMigration, CheckClocks}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
   if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");
@@ -329,6 +371,8 @@ v1::OverviewReply OverviewOf(uint32_t self, const Answers& answers) {
     if (!absl::StartsWith(url, "http://") && !absl::StartsWith(url, "https://")) report->clear_console_url();
     reply.set_watches(reply.watches() + server.state->watches());
     reply.set_connections(reply.connections() + report->connections());
+    if (server.state->tenants_limited()) reply.set_tenants_limited(true);
+    if (!server.state->short_resources().empty()) reply.set_resources_short(true);
     reply.mutable_accepted_losses()->MergeFrom(server.state->accepted_losses());
   }
   std::sort(reply.mutable_accepted_losses()->pointer_begin(), reply.mutable_accepted_losses()->pointer_end(),

@@ -12,6 +12,7 @@
 #include "coordinator/runtime/audit/record.h"
 #include "coordinator/server/inspect/health.h"
 #include "coordinator/server/inspect/history.h"
+#include "coordinator/server/inspect/limits.h"
 #include "coordinator/server/inspect/local_answers.h"
 #include "coordinator/server/inspect/merge.h"
 #include "coordinator/server/inspect/peer_queries.h"
@@ -81,6 +82,19 @@ absl::Status StatusOfExpiry(service::ExpireResult result, SessionId session) {
       absl::StrCat("the expiry of ", SessionName(session), " was not confirmed; check whether it still exists"));
 }
 
+using Finished = absl::AnyInvocable<void(absl::Status)>;
+
+template <typename Reply>
+Finished WithEmptyReply(Done<Reply> done) {
+  return [done = std::move(done)](const absl::Status& status) mutable { status.ok() ? done(Reply()) : done(status); };
+}
+
+absl::Status StatusOfLimitChange(const absl::Status& status) {
+  if (absl::IsUnavailable(status)) return absl::DeadlineExceededError(status.message());
+  // Callers take ResourceExhausted for a reason to try again.
+  return absl::IsResourceExhausted(status) ? absl::FailedPreconditionError(status.message()) : status;
+}
+
 // The identities to which the ACLs apply.
 access::IdentitySet AclIdentities(Caller caller) {
   if (caller.administrator) return {{"super", ""}};
@@ -109,6 +123,16 @@ struct Inspector::Impl {
       if (row.has_path() && !inspection.MaySee(caller.identities, row.path())) row.clear_path();
     }
   }
+
+  // D9
+  absl::Status CheckTreeLoaded() const {
+    const service::ServerStatus status = deps.service->Status();
+    return status.unloaded ? absl::UnavailableError(status.refusal) : absl::OkStatus();
+  }
+
+  // Runs `change` once the record is synced to the audit log, and writes it again with the result.
+  void Audited(audit::Record record, absl::AnyInvocable<void(Finished)> change, Finished done);
+  void ChangeLimits(const access::LimitChange& change, bool must_exist, Finished done);
 
   PeerQueries::Dependencies PeerDependencies();
   v1::PeerAnswer Answer(const v1::PeerQuery& query);
@@ -170,6 +194,9 @@ v1::PeerAnswer Inspector::Impl::Answer(const v1::PeerQuery& query) {
     case v1::PeerQuery::kWatchers:
       *answer.mutable_watchers() = LocalWatchers(inspection, query.watchers());
       break;
+    case v1::PeerQuery::kLimits:
+      *answer.mutable_limits() = LocalLimits(deps.service->tenants().Usage(), deps.service->SharedResources());
+      break;
     case v1::PeerQuery::KIND_NOT_SET:
       break;
   }
@@ -220,6 +247,45 @@ void Inspector::Impl::ImportHistory(const Answers& answers) {
     if (server != self && round_trip < absl::Seconds(1))
       history.Import(server, received.answer.history(), answers.asked_at + round_trip / 2);
   }
+}
+
+void Inspector::Impl::Audited(audit::Record record, absl::AnyInvocable<void(Finished)> change, Finished done) {
+  audit::Sink* const sink = deps.service->audit();
+  if (sink == nullptr) return change(std::move(done));
+  Finished finish = [sink, record, done = std::move(done)](const absl::Status& status) mutable {
+    record.result = status.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
+    if (absl::IsDeadlineExceeded(status)) record.result = audit::Result::kInvoked;  // the outcome is unknown
+    if (!status.ok()) record.detail = std::string(status.message());
+    sink->Write(record);
+    done(status);
+  };
+  auto start = scope.Bind([change = std::move(change), finish = std::move(finish)](const absl::Status& synced) mutable {
+    // Not Unavailable, which means that there is no quorum.
+    if (!synced.ok()) return finish(absl::FailedPreconditionError(synced.message()));
+    change(std::move(finish));
+  });
+  sink->WriteSynced(std::move(record),
+                    [loop = deps.loop, start = std::move(start)](const absl::Status& synced) mutable {
+                      loop->Post([synced, start = std::move(start)]() mutable { start(synced); });
+                    });
+}
+
+// An empty change goes first. It brings this server up to date, and if it fails, nothing has been changed.
+void Inspector::Impl::ChangeLimits(const access::LimitChange& change, bool must_exist, Finished done) {
+  auto proceed = [service = deps.service, change, must_exist,
+                  done = std::move(done)](const absl::Status& caught_up) mutable {
+    const std::string& name = change.subject.name;
+    if (!caught_up.ok()) {
+      // The command line recognizes this outcome by the words "no quorum".
+      return done(absl::UnavailableError(absl::StrCat(
+          "the limits of ", name, " were not changed: this server has no quorum, or serves no clients; try again")));
+    }
+    if (must_exist && !service->tenants().limits().subjects().contains(name))
+      return done(absl::NotFoundError(absl::StrCat(name, " has no limits; `synod limit list` shows who has")));
+    service->ChangeLimits(
+        change, [done = std::move(done)](const absl::Status& status) mutable { done(StatusOfLimitChange(status)); });
+  };
+  deps.service->ChangeLimits({{change.subject.name}}, std::move(proceed));
 }
 
 Inspector::Inspector(InspectorDependencies dependencies) : impl_(std::make_unique<Impl>(std::move(dependencies))) {
@@ -273,6 +339,7 @@ void Inspector::Subtrees(Caller caller, const v1::SubtreesRequest& request, Done
   if (const absl::Status status = CheckLimit(request.limit(), kRowsMax); !status.ok()) return done(status);
   if (const absl::Status status = CheckPath(path); !status.ok()) return done(status);
   if (!v1::SubtreeOrder_IsValid(request.by())) return done(UnknownOrder(request.by()));
+  if (const absl::Status status = impl_->CheckTreeLoaded(); !status.ok()) return done(status);
   const auto shared = std::make_shared<Done<v1::SubtreesReply>>(std::move(done));
   const auto finish = [shared, path](const service::SubtreeList& list) {
     if (list.error == tree::Error::kNoAuth) return (*shared)(ReadDenied(path));
@@ -307,6 +374,7 @@ void Inspector::Slow(Caller caller, Done<v1::SlowReply> done) {
 
 void Inspector::ListSessions(const v1::ListSessionsRequest& request, Done<v1::ListSessionsReply> done) {
   if (const absl::Status status = CheckLimit(request.limit(), kSessionPageMax); !status.ok()) return done(status);
+  if (const absl::Status status = impl_->CheckTreeLoaded(); !status.ok()) return done(status);
   std::optional<SessionId> after;
   if (request.after() != 0) after = SessionId(static_cast<int64_t>(request.after()));
   const service::SessionPage page =
@@ -328,6 +396,7 @@ void Inspector::ListSessions(const v1::ListSessionsRequest& request, Done<v1::Li
 }
 
 void Inspector::GetSession(Caller caller, const v1::GetSessionRequest& request, Done<v1::GetSessionReply> done) {
+  if (const absl::Status status = impl_->CheckTreeLoaded(); !status.ok()) return done(status);
   const SessionId id(static_cast<int64_t>(request.id()));
   const std::optional<service::SessionInfo> session = impl_->inspection.FindSession(id);
   if (!session) return done(NoSuchSession(id));
@@ -355,6 +424,7 @@ void Inspector::GetSession(Caller caller, const v1::GetSessionRequest& request, 
 
 void Inspector::Watchers(Caller caller, const std::string& path, Done<v1::WatchersReply> done) {
   if (const absl::Status status = CheckPath(path); !status.ok()) return done(status);
+  if (const absl::Status status = impl_->CheckTreeLoaded(); !status.ok()) return done(status);
   if (!impl_->inspection.MayRead(AclIdentities(std::move(caller)), path)) return done(ReadDenied(path));
   v1::PeerQuery query;
   query.set_watchers(path);
@@ -362,30 +432,38 @@ void Inspector::Watchers(Caller caller, const std::string& path, Done<v1::Watche
 }
 
 void Inspector::ExpireSession(Caller caller, SessionId session, Done<v1::ExpireSessionReply> done) {
-  audit::Sink* const sink = impl_->deps.service->audit();
   const access::IdentitySet identities = std::move(caller.identities);
   audit::Record record = service::AuditRecord("expireSession", audit::Result::kInvoked, identities);
   record.resource = SessionName(session);
-  auto finish = [sink, record, done = std::move(done)](const absl::Status& status) mutable {
-    record.result = status.ok() ? audit::Result::kSuccess : audit::Result::kFailure;
-    if (absl::IsDeadlineExceeded(status)) record.result = audit::Result::kInvoked;  // the outcome is unknown
-    record.detail = std::string(status.message());
-    if (sink != nullptr) sink->Write(record);
-    if (!status.ok()) return done(status);
-    done(v1::ExpireSessionReply());
-  };
-  auto start = impl_->scope.Bind([this, session, finish = std::move(finish)](const absl::Status& synced) mutable {
-    // Not Unavailable, which means that there is no quorum.
-    if (!synced.ok()) return finish(absl::FailedPreconditionError(synced.message()));
+  const auto expire = [this, session](Finished finish) {
     impl_->inspection.Expire(session, [session, finish = std::move(finish)](service::ExpireResult result) mutable {
       finish(StatusOfExpiry(result, session));
     });
+  };
+  impl_->Audited(std::move(record), expire, WithEmptyReply(std::move(done)));
+}
+
+void Inspector::ListLimits(Done<v1::ListLimitsReply> done) {
+  if (const absl::Status status = impl_->CheckTreeLoaded(); !status.ok()) return done(status);
+  v1::PeerQuery query;
+  query.set_limits(true);
+  impl_->Gather(query, std::move(done), [this](const Answers& answers) {
+    return MergeLimits(impl_->deps.service->tenants().limits(), answers);
   });
-  if (sink == nullptr) return start(absl::OkStatus());
-  sink->WriteSynced(std::move(record),
-                    [loop = impl_->deps.loop, start = std::move(start)](const absl::Status& synced) mutable {
-                      loop->Post([synced, start = std::move(start)]() mutable { start(synced); });
-                    });
+}
+
+void Inspector::SetLimits(const Caller& caller, const v1::SetLimitsRequest& request, Done<v1::SetLimitsReply> done) {
+  const absl::StatusOr<access::LimitChange> change = LimitChangeOf(request);
+  if (!change.ok()) return done(change.status());
+  const bool deletes = request.remove_all();
+  audit::Record record =
+      service::AuditRecord(deletes ? "deleteLimits" : "setLimits", audit::Result::kInvoked, caller.identities);
+  record.resource = change->subject.name;
+  if (!deletes) record.detail = LimitChangeText(*change);
+  impl_->Audited(
+      std::move(record),
+      [this, change = *change, deletes](Finished finish) { impl_->ChangeLimits(change, deletes, std::move(finish)); },
+      WithEmptyReply(std::move(done)));
 }
 
 }  // namespace synod::inspect

@@ -64,13 +64,13 @@ using Done = absl::AnyInvocable<void(absl::StatusOr<Reply>)>;
 // One per server. Loop only. It samples the history and answers the peers from its construction on.
 //
 // `done` is called exactly once, on the loop, maybe inside the call. The credentials in a request are ignored. Errors:
-//   InvalidArgument    a malformed path, or a limit out of range
-//   NotFound           no such znode or session
+//   InvalidArgument    a malformed path or subject, or a limit out of range
+//   NotFound           no such znode, session or subject
 //   PermissionDenied   by a znode's ACL
 //   ResourceExhausted  too many calls are waiting
-//   Unavailable        the server is stopping; or, of ExpireSession, no quorum, and nothing was done
-//   FailedPrecondition of ExpireSession: the ensemble is mirroring, or the audit log cannot be written
-//   DeadlineExceeded   of ExpireSession: the outcome is unknown
+//   Unavailable        the server is stopping; or, of a change, no quorum, and nothing was done
+//   FailedPrecondition of a change: the ensemble cannot make it now, or the audit log cannot be written
+//   DeadlineExceeded   of a change: the outcome is unknown
 class Inspector {
  public:
   explicit Inspector(InspectorDependencies dependencies);
@@ -93,6 +93,9 @@ class Inspector {
   void Watchers(Caller caller, const std::string& path, Done<v1::WatchersReply> done);
   // Writes the audit lines itself, as operation "expireSession": before it acts, and with the result.
   void ExpireSession(Caller caller, SessionId session, Done<v1::ExpireSessionReply> done);
+  void ListLimits(Done<v1::ListLimitsReply> done);
+  // Writes the audit lines in the same way, as operation "setLimits" or "deleteLimits".
+  void SetLimits(const Caller& caller, const v1::SetLimitsRequest& request, Done<v1::SetLimitsReply> done);
 
  private:
   struct Impl;

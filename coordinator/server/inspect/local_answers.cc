@@ -10,6 +10,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/znode_path.h"
+#include "coordinator/server/service/admin/limit_report.h"
 #include "coordinator/server/service/service.h"
 
 namespace synod::inspect {
@@ -178,6 +179,13 @@ v1::PeerState LocalState(const InspectorDependencies& deps, absl::Duration leade
   state.set_membership_stalled(status.roster_changing && deps.service->Roster().stalled);
   state.set_migration(std::string(service::MigrationPhaseName(status.migration.phase)));
   state.set_leaderless_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(leaderless)));
+  state.set_clock_ms(deps.clock->WallMillis());
+  for (const service::TenantUsage& tenant : deps.service->tenants().Usage()) {
+    if (service::IsLimited(tenant)) state.set_tenants_limited(true);
+  }
+  for (const service::ResourceStatus& resource : deps.service->SharedResources()) {
+    if (service::IsShort(resource)) state.add_short_resources(std::string(resource.name));
+  }
   return state;
 }
 

@@ -84,6 +84,11 @@ http::Response ServeSlow(Inspector* inspector, const Call& call) {
                                       [=](const auto& done) { inspector->Slow(caller, done); });
 }
 
+http::Response ServeLimits(Inspector* inspector, const Call& call) {
+  return InspectOnLoop<v1::ListLimitsReply>(call, Parameters(call.request),
+                                            [inspector](const auto& done) { inspector->ListLimits(done); });
+}
+
 http::Response ServeSessions(Inspector* inspector, const Call& call) {
   Parameters parameters(call.request);
   v1::ListSessionsRequest request;
@@ -140,6 +145,7 @@ std::vector<Endpoint> EnsembleEndpoints(inspect::Inspector* inspector) {
           {"GET", "/api/v1/load", Access::kRead, with(&ServeLoad)},
           {"GET", "/api/v1/subtrees", Access::kRead, with(&ServeSubtrees)},
           {"GET", "/api/v1/slow", Access::kRead, with(&ServeSlow)},
+          {"GET", "/api/v1/limits", Access::kRead, with(&ServeLimits)},
           {"GET", "/api/v1/sessions", Access::kRead, with(&ServeSessions)},
           {"GET", "/api/v1/session", Access::kRead, with(&ServeSession)},
           {"DELETE", "/api/v1/session", Access::kWrite, with(&ServeExpireSession)},

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "coordinator/access/tenant_limits.h"
 
 namespace synod::console {
 namespace {
@@ -111,6 +112,31 @@ Json ItemJson(const v1::WatcherInfo& watcher) {
           {"path", watcher.path()}};
 }
 
+Json ItemJson(const v1::LimitUse& use) {
+  return {{"resource", use.resource()},
+          {"limit", NullUnless(use.limit() != access::kUnlimited, use.limit())},
+          {"scope", use.scope()},
+          {"used", use.used()},
+          {"limited", use.limited()}};
+}
+
+Json ItemJson(const v1::TenantLimits& tenant) {
+  return {{"subject", tenant.subject()},
+          {"configured", tenant.configured()},
+          {"any_password", tenant.any_password()},
+          {"limits", ListJson(tenant.limits())}};
+}
+
+Json ItemJson(const v1::Shortage& shortage) {
+  return {{"server_id", shortage.server_id()},
+          {"resource", shortage.resource()},
+          {"used", shortage.used()},
+          {"capacity", shortage.capacity()},
+          {"largest_holder", shortage.largest_holder()},
+          {"held", shortage.held()},
+          {"session", NullUnless(shortage.has_session(), HexText(shortage.session()))}};
+}
+
 template <typename Items>
 Json ListJson(const Items& items) {
   Json list = Json::array();
@@ -131,7 +157,9 @@ Json ReplyJson(const v1::OverviewReply& reply) {
           {"znodes", reply.znodes()},
           {"sessions", reply.sessions()},
           {"watches", reply.watches()},
-          {"connections", reply.connections()}};
+          {"connections", reply.connections()},
+          {"tenants_limited", reply.tenants_limited()},
+          {"resources_short", reply.resources_short()}};
 }
 
 Json ReplyJson(const v1::HistoryReply& reply) {
@@ -152,6 +180,15 @@ Json ReplyJson(const v1::SubtreesReply& reply) {
 
 Json ReplyJson(const v1::SlowReply& reply) {
   return {{"operations", ListJson(reply.operations())}, {"missing_servers", ListJson(reply.missing_servers())}};
+}
+
+Json ReplyJson(const v1::ListLimitsReply& reply) {
+  return {{"tenants", ListJson(reply.tenants())},
+          {"shortages", ListJson(reply.shortages())},
+          {"notes", ListJson(reply.notes())},
+          {"truncated", reply.truncated()},
+          {"missing_servers", ListJson(reply.missing_servers())},
+          {"outdated_servers", ListJson(reply.outdated_servers())}};
 }
 
 Json ReplyJson(const v1::ListSessionsReply& reply) {

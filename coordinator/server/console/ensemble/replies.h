@@ -11,6 +11,7 @@ Json ReplyJson(const v1::HistoryReply& reply);
 Json ReplyJson(const v1::LoadReply& reply);
 Json ReplyJson(const v1::SubtreesReply& reply);
 Json ReplyJson(const v1::SlowReply& reply);
+Json ReplyJson(const v1::ListLimitsReply& reply);
 Json ReplyJson(const v1::ListSessionsReply& reply);
 // Its `next` is in URL-safe base64, so that any bytes come back unchanged.
 Json ReplyJson(const v1::GetSessionReply& reply);

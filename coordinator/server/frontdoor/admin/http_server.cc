@@ -189,9 +189,14 @@ class AdminPages {
 
   http::Response Metrics(const http::LoopCaller& loop) {
     std::optional<Measured> found = loop.Call([context = context_] {
-      return Measured{commands::Figures(*context), context->service->Status(), context->service->Stats(),
+      return Measured{commands::Figures(*context),
+                      context->service->Status(),
+                      context->service->Stats(),
                       context->connections == nullptr ? commands::DoorCounters() : context->connections->Counters(),
-                      context->clock->Monotonic()};
+                      context->clock->Monotonic(),
+                      context->service->tenants().Usage(),
+                      context->service->tenants().total_hits(),
+                      context->service->SharedResources()};
     });
     if (!found) return http::ErrorResponse(503, http::kLoopNotResponding);
     {

@@ -15,6 +15,7 @@ namespace {
 using http::PrometheusText;
 
 constexpr size_t kExportedBuckets = 24;  // up to 8.4 s
+constexpr size_t kExportedTenants = 100;
 
 // The names ZooKeeper's dashboards know.
 void ZooKeeperNames(const std::vector<commands::Figure>& figures, PrometheusText* out) {
@@ -133,6 +134,51 @@ void WatchNames(const service::ServerStatus& status, const service::ServiceStats
       .Add(status.window_begin.value());
 }
 
+void TenantNames(const Measured& measured, PrometheusText* out) {
+  using Use = service::TenantUsage::Use;
+  out->Counter("synod_limit_hits_total", "Requests and connections that a limit for tenants has delayed or refused");
+  for (const access::Resource resource : access::kResources)
+    out->Add(measured.limit_hits[resource], {{"resource", std::string(access::ResourceName(resource))}});
+  const std::vector<service::TenantUsage> tenants = service::NotableTenants(measured.tenants, kExportedTenants);
+  const auto gauge = [&](const char* name, const char* help, double (*value)(const Use&)) {
+    out->Gauge(name, help);
+    for (const service::TenantUsage& tenant : tenants) {
+      for (const access::Resource resource : access::kResources) {
+        if (!tenant.uses[resource].limit) continue;
+        out->Add(value(tenant.uses[resource]),
+                 {{"tenant", Printable(tenant.name)}, {"resource", std::string(access::ResourceName(resource))}});
+      }
+    }
+  };
+  gauge("synod_tenant_limited", "1 if this limit has delayed or refused the tenant in the last minute",
+        [](const Use& use) { return service::IsLimited(use) ? 1.0 : 0.0; });
+  gauge("synod_tenant_used", "What the tenant holds, or uses per second",
+        [](const Use& use) { return static_cast<double>(use.used); });
+  gauge("synod_tenant_limit", "Limit on synod_tenant_used", [](const Use& use) {
+    const uint64_t limit = use.limit.value_or(access::kUnlimited);
+    return limit == access::kUnlimited ? std::numeric_limits<double>::infinity() : static_cast<double>(limit);
+  });
+}
+
+void SharedResourceNames(const std::vector<service::ResourceStatus>& resources, PrometheusText* out) {
+  using Status = service::ResourceStatus;
+  const auto add = [&](uint64_t Status::*field) {
+    for (const Status& resource : resources) out->Add(resource.*field, {{"resource", std::string(resource.name)}});
+  };
+  out->Gauge("synod_shared_used", "Use of a resource that all clients of this server share");
+  add(&Status::used);
+  out->Gauge("synod_shared_capacity", "Limit on synod_shared_used");
+  add(&Status::capacity);
+  out->Counter("synod_shared_refusals_total", "Requests and connections refused because the resource was short");
+  add(&Status::refusals);
+  out->Gauge("synod_shared_largest_holder", "While over 80% are used: what the address with the largest share holds");
+  for (const Status& resource : resources) {
+    if (!resource.scarce) continue;
+    out->Add(resource.largest_amount,
+             {{"resource", std::string(resource.name)}, {"address", Printable(resource.largest_address)}});
+  }
+}
+
 void BackupNames(const BackupMetrics& backups, PrometheusText* out) {
   out->Gauge("synod_backups_running", "Backups that this server is sending").Add(backups.running);
   out->Counter("synod_backups_completed", "Backups from this server that the client verified").Add(backups.completed);
@@ -168,6 +214,8 @@ std::string MetricsText(const Measured& measured, const AdminProcess& process) {
   OwnNames(measured.status, measured.stats, &out);
   DoorNames(measured.door, &out);
   WatchNames(measured.status, measured.stats, &out);
+  TenantNames(measured, &out);
+  SharedResourceNames(measured.resources, &out);
   BackupNames(process.backups, &out);
   out.Counter("synod_audit_lines_total", "Lines written to the audit log").Add(process.audit.written);
   out.Counter("synod_audit_dropped_lines_total", "Audit lines that were lost").Add(process.audit.dropped);

@@ -7,6 +7,7 @@
 #include "coordinator/server/frontdoor/admin/http_server.h"
 #include "coordinator/server/frontdoor/commands/connection_facts.h"
 #include "coordinator/server/frontdoor/commands/monitor.h"
+#include "coordinator/server/service/admin/limit_report.h"
 #include "coordinator/server/service/status.h"
 
 namespace synod::frontdoor {
@@ -18,6 +19,9 @@ struct Measured {
   service::ServiceStats stats;
   commands::DoorCounters door;  // of the ZooKeeper door
   absl::Duration at;            // by the monotonic clock
+  std::vector<service::TenantUsage> tenants = {};
+  access::PerResource<uint64_t> limit_hits = {};
+  std::vector<service::ResourceStatus> resources = {};
 };
 
 // Keeps count and sum of the summaries readlatency and updatelatency, whose quantiles become those of what is recent.

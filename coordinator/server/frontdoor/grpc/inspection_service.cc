@@ -93,4 +93,18 @@ grpc::ServerUnaryReactor* InspectionService::ExpireSession(grpc::CallbackServerC
   });
 }
 
+grpc::ServerUnaryReactor* InspectionService::ListLimits(grpc::CallbackServerContext* context,
+                                                        const v1::ListLimitsRequest* request,
+                                                        v1::ListLimitsReply* reply) {
+  return Serve("ListLimits", context, request, reply,
+               [this](const inspect::Caller&, auto done) { inspector_->ListLimits(std::move(done)); });
+}
+
+grpc::ServerUnaryReactor* InspectionService::SetLimits(grpc::CallbackServerContext* context,
+                                                       const v1::SetLimitsRequest* request, v1::SetLimitsReply* reply) {
+  return Serve("SetLimits", context, request, reply, [this, request](const inspect::Caller& caller, auto done) {
+    inspector_->SetLimits(caller, *request, std::move(done));
+  });
+}
+
 }  // namespace synod::frontdoor

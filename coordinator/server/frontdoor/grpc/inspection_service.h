@@ -29,6 +29,10 @@ class InspectionService final : public v1::Inspection::CallbackService {
                                        v1::GetSessionReply* reply) override;
   grpc::ServerUnaryReactor* ExpireSession(grpc::CallbackServerContext* context, const v1::ExpireSessionRequest* request,
                                           v1::ExpireSessionReply* reply) override;
+  grpc::ServerUnaryReactor* ListLimits(grpc::CallbackServerContext* context, const v1::ListLimitsRequest* request,
+                                       v1::ListLimitsReply* reply) override;
+  grpc::ServerUnaryReactor* SetLimits(grpc::CallbackServerContext* context, const v1::SetLimitsRequest* request,
+                                      v1::SetLimitsReply* reply) override;
 
  private:
   // Checks the access policy, runs `start(caller, done)` on the loop, and finishes the call with its result.

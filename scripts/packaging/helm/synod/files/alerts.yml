@@ -85,6 +85,16 @@ groups:
         annotations:
           summary: "Znodes and sessions use {{ $value | humanizePercentage }} of memoryLimitMb"
           runbook_url: file:///usr/share/doc/synod/troubleshooting.md#the-memory-limit-is-near
+      - alert: SynodSharedResourceShort
+        # Requests in flight are left out, because their use changes from moment to moment.
+        expr: >-
+          synod_shared_used{job="synod-coordinator", resource!~"unary_calls|request_bytes"}
+          / synod_shared_capacity{job="synod-coordinator"} > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its {{ $labels.resource }}; `synod limit list` names the largest holder"
+          runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-shared-resource-is-short
       - alert: SynodDamagedLog
         expr: synod_damaged_records{job="synod-coordinator"} > 0
         for: 5m

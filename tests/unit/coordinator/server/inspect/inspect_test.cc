@@ -7,8 +7,10 @@
 
 #include "coordinator/server/inspect/health.h"
 #include "coordinator/server/inspect/history.h"
+#include "coordinator/server/inspect/limits.h"
 #include "coordinator/server/inspect/merge.h"
 #include "coordinator/server/inspect/peer_queries.h"
+#include "coordinator/server/service/admin/inspection.h"
 
 namespace synod::inspect {
 namespace {
@@ -88,6 +90,10 @@ TEST(Health, NamesTheWorstProblem) {
   expect(3, "warning +1 Server 2 is catching up", [](Reports& r) { r.of(2).set_commit_index(5000); });
   expect(3, "warning +1 Server 2 is low on disk", [](Reports& r) { r.of(2).set_disk_low(true); });
   expect(3, "warning +1 Server 2 has damaged", [](Reports& r) { r.of(2).set_damaged_records(1); });
+  expect(3, "ok +1", [](Reports& r) { r.of(2).set_tenants_limited(true); });
+  expect(3, "warning +1 Servers 2 and 3 are short of memory for watches", [](Reports& r) {
+    for (const uint32_t id : {2U, 3U}) r.of(id).add_short_resources("watch_bytes");
+  });
   expect(3, "critical +1 Writes are stopped", [](Reports& r) { r.of(2).set_writes_stopped(true); });
   expect(3, "critical +1 Writes that add data are refused", [](Reports& r) { r.of(1).set_refusing_growth(true); });
   expect(3, "critical +1 The new or restored", [](Reports& r) { r.of(1).set_waiting_to_serve(true); });
@@ -95,6 +101,80 @@ TEST(Health, NamesTheWorstProblem) {
   expect(3, "warning +1 The ensemble is mirroring", [](Reports& r) { r.of(1).set_migration("mirroring"); });
   expect(3, "critical +1 This server was removed", [](Reports& r) { r.of(3).set_removed(true); });
   expect(3, "critical +1 This server belongs to", [](Reports& r) { r.of(3).set_superseded(true); });
+}
+
+TEST(Health, WarnsOfClocksThatDifferByMoreThanAMinute) {
+  constexpr int64_t kNow = 1'800'000'000'000;
+  Reports reports(3);
+  const auto answer = [&reports](uint32_t id, int64_t after_ms, int64_t clock_ms) {
+    reports.answers.received[id].at = reports.answers.asked_at + absl::Milliseconds(after_ms);
+    reports.of(id).set_clock_ms(clock_ms);
+  };
+  const auto health = [&reports] { return OverviewOf(1, reports.answers).health(); };
+  reports.answers.asked_at = absl::Hours(5);
+  answer(1, 0, kNow);
+  EXPECT_EQ(health().level(), "ok") << "the others run a release that reports no clock";
+  answer(2, 0, kNow + 60'000);
+  EXPECT_EQ(health().level(), "ok");
+  answer(3, 0, kNow - 1000);
+  EXPECT_EQ(health().level(), "warning");
+  EXPECT_EQ(health().summary(), "The clock of server 2 is 61 seconds ahead of that of server 3.");
+
+  // All clocks are right. Server 1 stalls for 100 s, and one answer waits in its socket meanwhile.
+  answer(1, 100'000, kNow + 100'000);
+  answer(2, 100'000, kNow + 1);
+  answer(3, 1, kNow + 1);
+  EXPECT_EQ(health().level(), "ok") << health().summary();
+}
+
+service::TenantUsage WatchingTenant(std::string name, uint64_t used, absl::Duration since_last_hit) {
+  service::TenantUsage tenant{std::move(name), {}};
+  tenant.uses[access::Resource::kWatches] = {10, used, 1, since_last_hit};
+  return tenant;
+}
+
+TEST(Limits, ShowTheBusiestServerAndNameWhoIsLimited) {
+  const auto stored = access::TenantLimits::Decode(
+      "default\twatches=10\ndigest:alice:AAAAAAAAAAAAAAAAAAAAAAAAAAA=\twatches=10\tephemerals=5\n");
+  Answers answers;
+  answers.missing = {{3, Absence::kUnsupported}, {4, Absence::kSilent}};
+  *answers.received[1].answer.mutable_limits() =
+      LocalLimits({WatchingTenant("digest:alice", 7, absl::Seconds(60)), WatchingTenant("sasl:deleted", 1, {})},
+                  {{"request_bytes", 99, 100, true, 0, "10.0.0.9", 99, SessionId(0)}});
+  *answers.received[2].answer.mutable_limits() = LocalLimits(
+      {WatchingTenant("digest:alice", 4, absl::Hours(1)), WatchingTenant("default:10.0.0.1", 10, absl::Seconds(59)),
+       WatchingTenant("default:10.0.0.2", 3, absl::Hours(1))},
+      {{"watch_bytes", 90, 100, true, 0, "10.0.0.9", 75, SessionId(31)}});
+  const v1::ListLimitsReply reply = MergeLimits(stored, answers);
+  std::vector<std::string> rows;
+  for (const v1::TenantLimits& tenant : reply.tenants()) {
+    for (const v1::LimitUse& use : tenant.limits()) {
+      rows.push_back(tenant.subject() + " " + use.scope() + " " + std::to_string(use.used()) + "/" +
+                     std::to_string(use.limit()) + (use.limited() ? " limited" : ""));
+    }
+  }
+  EXPECT_EQ(rows,
+            (std::vector<std::string>{"default coordinator 10/10 limited", "digest:alice coordinator 7/10",
+                                      "digest:alice ensemble 0/5", "default:10.0.0.1 coordinator 10/10 limited"}));
+  ASSERT_EQ(reply.notes_size(), 2);
+  EXPECT_EQ(reply.notes(0),
+            "Server 2 uses 90% of its memory for watches. The largest holder is 10.0.0.9, with 75%; its largest "
+            "session is 0x1f.");
+  EXPECT_EQ(reply.notes(1), "In the last minute, default:10.0.0.1 was refused by its limit on watches (10).");
+  EXPECT_EQ(std::vector(reply.outdated_servers().begin(), reply.outdated_servers().end()), std::vector{3U});
+  EXPECT_EQ(std::vector(reply.missing_servers().begin(), reply.missing_servers().end()), std::vector{4U});
+}
+
+TEST(Limits, AnAnswerFitsAPeerMessageAndKeepsWhoIsLimited) {
+  std::vector<service::TenantUsage> tenants;
+  tenants.reserve(1001);
+  for (int i = 0; i < 1000; ++i)
+    tenants.push_back(WatchingTenant("sasl:" + std::string(300, 'x') + std::to_string(i), 1, absl::Hours(1)));
+  tenants.push_back(WatchingTenant("x509:CN=last", 10, {}));
+  const v1::ListLimitsReply answer = LocalLimits(tenants, {});
+  EXPECT_LT(answer.ByteSizeLong() + 100, service::kInspectionMessageBytesMax);
+  EXPECT_TRUE(answer.truncated());
+  EXPECT_EQ(answer.tenants(1).subject(), "x509:CN=last");
 }
 
 // A server that serves `reads` reads of `latency` in each second.

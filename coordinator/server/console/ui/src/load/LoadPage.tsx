@@ -9,6 +9,7 @@ import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { href, useRoute } from "../lib/router";
+import { LimitsCard } from "./Limits";
 
 const ORDERS = [["operations", "Operations"], ["reads", "Reads"], ["writes", "Writes"], ["bytes", "Bytes"], ["watches", "Watches"]] as const;
 const SIZES = [["znodes", "By znodes"], ["bytes", "By bytes"]] as const;
@@ -118,6 +119,7 @@ export function LoadPage(): JSX.Element {
     <>
       <PageHeader title="Load"><Tabs small label="Order" parameter="by" choices={ORDERS} /></PageHeader>
       <Loaded of={load}>{(data) => <Busiest load={data} by={by} />}</Loaded>
+      {!refused && <LimitsCard />}
       {!refused && <div class="columns"><LargestSubtrees /><SlowOperations /></div>}
     </>
   );

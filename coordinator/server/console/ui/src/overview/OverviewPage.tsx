@@ -12,6 +12,7 @@ import type { Schemas } from "../lib/api";
 import { useCluster } from "../lib/cluster";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
+import { LimitNotes } from "../load/Limits";
 import { HistoryCharts } from "./HistoryCharts";
 
 const LEVELS = ["ok", "warning", "critical"];
@@ -51,6 +52,7 @@ export function OverviewPage(): JSX.Element {
         {(data) => (
           <>
             {!overview.error && (brokerHealth && isWorse(data.health) ? <Health health={brokerHealth} brokers={brokers.data} /> : <Health health={data.health} />)}
+            {!overview.error && <LimitNotes overview={data} />}
             <Stats items={[
               ["Failures tolerated", data.quorum ? data.failures_tolerated : "no quorum"],
               ["Leader", data.leader_id === null ? "none" : `server ${String(data.leader_id)}`],

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
@@ -109,6 +110,23 @@ TEST(MetricsTest, WhatIsCountedIsShown) {
                            "synod_connections_throttled 119", "synod_bytes_sent 120"}) {
     EXPECT_THAT(text, HasSubstr(absl::StrCat("\n", line, "\n")));
   }
+}
+
+TEST(MetricsTest, NamesAtMostAHundredTenantsAndTheLimitedOnesFirst) {
+  Measured measured;
+  const auto add = [&measured](std::string name, absl::Duration since_last_hit) {
+    measured.tenants.push_back({std::move(name), {}});
+    measured.tenants.back().uses[access::Resource::kWatches] = {access::kUnlimited, 7, 1, since_last_hit};
+  };
+  add("default:10.0.0.1", absl::Hours(1));
+  for (int i = 1; i <= 100; ++i) add(absl::StrCat("sasl:user", i), absl::Hours(1));
+  add("x509:CN=\"a\"", absl::Seconds(1));
+  const std::string text = Text(measured);
+  EXPECT_THAT(text, HasSubstr(R"(synod_tenant_limited{tenant="x509:CN=\"a\"",resource="watches"} 1)"));
+  EXPECT_THAT(text, HasSubstr(R"(synod_tenant_used{tenant="sasl:user99",resource="watches"} 7)"));
+  EXPECT_THAT(text, HasSubstr(R"(synod_tenant_limit{tenant="sasl:user99",resource="watches"} +Inf)"));
+  EXPECT_THAT(text, Not(HasSubstr("user100")));
+  EXPECT_THAT(text, Not(HasSubstr("10.0.0.1")));
 }
 
 }  // namespace
