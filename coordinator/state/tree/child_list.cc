@@ -32,6 +32,10 @@ void ChildList::Sort(NodeStore& store, uint32_t number, Run& run) {
 
 void ChildList::Append(NodeStore& store, uint32_t number, Run& run, Handle child) {
   if (run.sorted && !run.handles.empty() && store.name(run.handles.back()) >= store.name(child)) run.sorted = false;
+  Push(store, number, run, child);
+}
+
+void ChildList::Push(NodeStore& store, uint32_t number, Run& run, Handle child) {
   store.at(child).child_index = number * kChunkMax + static_cast<uint32_t>(run.handles.size());
   size_t capacity = run.handles.capacity();
   run.handles.push_back(child);
@@ -94,7 +98,7 @@ ChildList::Chunk& ChildList::Split(NodeStore& store, size_t position, std::strin
   return name < upper.bound ? full : upper;
 }
 
-void ChildList::Add(NodeStore& store, Handle child) {
+[[gnu::noinline]] void ChildList::Add(NodeStore& store, Handle child) {
   if (many_ == nullptr) {
     if (few_.handles.size() < kChunkMax) return Append(store, 0, few_, child);
     many_ = std::make_unique<Many>();
@@ -109,6 +113,14 @@ void ChildList::Add(NodeStore& store, Handle child) {
   if (chunk->handles.size() == kChunkMax) chunk = &Split(store, position, name);
   Append(store, chunk->number, *chunk, child);
   ++many_->size;
+}
+
+void ChildList::AddLast(NodeStore& store, Handle child) {
+  Chunk* const chunk = many_ == nullptr ? nullptr : many_->in_order.back();
+  Run& run = chunk == nullptr ? few_ : *chunk;
+  if (run.handles.size() == kChunkMax) return Add(store, child);
+  Push(store, chunk == nullptr ? 0 : chunk->number, run, child);
+  if (many_ != nullptr) ++many_->size;
 }
 
 void ChildList::Remove(NodeStore& store, Handle child) {

@@ -37,6 +37,8 @@ class ChildList {
   // REQUIRES a name that is not there; Remove: there.
   void Add(NodeStore& store, Handle child);
   void Remove(NodeStore& store, Handle child);
+  // Add without comparing names. REQUIRES a name that is greater than all that were ever added.
+  void AddLast(NodeStore& store, Handle child);
 
   // In byte order of the names; kNoHandle: none. `child` is one of the list.
   Handle First(NodeStore& store);
@@ -67,6 +69,8 @@ class ChildList {
 
   static void Sort(NodeStore& store, uint32_t number, Run& run);
   void Append(NodeStore& store, uint32_t number, Run& run, Handle child);
+  // Append, for a child that keeps the run sorted.
+  void Push(NodeStore& store, uint32_t number, Run& run, Handle child);
   void Shrink(Run& run);
   Run& RunOf(uint32_t number) { return many_ == nullptr ? few_ : *many_->by_number[number]; }
   // Position in in_order of the chunk for `name`. REQUIRES many_.

@@ -158,7 +158,7 @@ AclId NodeStore::acl(Handle handle) const {
 
 BlobFields NodeStore::Fields(const Znode& node) { return ParseBlob(node.blob, node.kind); }
 
-Directory& NodeStore::EnsureDirectory(Handle handle) {
+[[gnu::noinline]] Directory& NodeStore::EnsureDirectory(Handle handle) {
   Znode& node = at(handle);
   SYNOD_CHECK(node.kind != NodeKind::kEphemeral);
   if (node.directory == nullptr) {
@@ -186,6 +186,13 @@ void NodeStore::AddChild(Handle parent, Handle child) {
   size_t bytes = d.children.memory_bytes();
   d.children.Add(*this, child);
   child_list_bytes_ += d.children.memory_bytes() - bytes;
+}
+
+void NodeStore::AddLastChild(Handle parent, Handle child) {
+  ChildList& children = at(parent).directory->children;
+  size_t bytes = children.memory_bytes();
+  children.AddLast(*this, child);
+  child_list_bytes_ += children.memory_bytes() - bytes;
 }
 
 void NodeStore::RemoveChild(Handle parent, Handle child) {

@@ -14,6 +14,41 @@ int64_t Minus(int64_t a, int64_t b) {
 }
 int64_t Plus(int64_t a, int64_t b) { return static_cast<int64_t>(static_cast<uint64_t>(a) + static_cast<uint64_t>(b)); }
 
+// Reads varints by ByteReader's rules. It calls nothing, so it stays in registers.
+class VarintCursor {
+ public:
+  explicit VarintCursor(std::string_view bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
+
+  uint64_t Varint() {
+    if (at_ != end_ && static_cast<uint8_t>(*at_) < 0x80) return static_cast<uint8_t>(*at_++);
+    uint64_t value = 0;
+    for (int shift = 0; at_ != end_; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*at_++);
+      if (shift == 63 && byte > 1) break;  // more than 64 bits
+      value |= static_cast<uint64_t>(byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    ok_ = false;
+    at_ = end_;
+    return 0;
+  }
+  int64_t SignedVarint() {
+    const uint64_t value = Varint();
+    return static_cast<int64_t>(value >> 1) ^ -static_cast<int64_t>(value & 1);
+  }
+  // Of the remaining bytes. It has failed if this cursor has.
+  ByteReader Rest() const {
+    ByteReader rest(std::string_view(at_, static_cast<size_t>(end_ - at_)));
+    if (!ok_) rest.Fail();
+    return rest;
+  }
+
+ private:
+  const char* at_;
+  const char* const end_;
+  bool ok_ = true;
+};
+
 }  // namespace
 
 std::string ZnodeKey(std::string_view path) {
@@ -55,10 +90,11 @@ std::string EncodeZnode(const NodeStore& store, Handle handle) {
 }
 
 absl::Status DecodeZnode(std::string_view value, ZnodeRecord* record) {
-  ByteReader in(value);
-  uint8_t format = in.U8();
-  if (in.ok() && format != kFormat) return absl::DataLossError(absl::StrCat("znode record of unknown format ", format));
-  uint8_t kind = in.U8();
+  const uint8_t format = value.empty() ? kFormat : static_cast<uint8_t>(value[0]);
+  if (format != kFormat) return absl::DataLossError(absl::StrCat("znode record of unknown format ", format));
+  if (value.size() < 2) return absl::DataLossError("znode record: truncated or malformed");
+  const auto kind = static_cast<uint8_t>(value[1]);
+  VarintCursor in(value.substr(2));
   if (kind > static_cast<uint8_t>(NodeKind::kTtl))
     return absl::DataLossError(absl::StrCat("znode record of unknown kind ", kind));
   record->kind = static_cast<NodeKind>(kind);
@@ -79,8 +115,9 @@ absl::Status DecodeZnode(std::string_view value, ZnodeRecord* record) {
   record->renewed_us = record->kind == NodeKind::kTtl ? in.Varint() : 0;
   uint64_t data = in.Varint();
   record->data.reset();
-  if (data > 0) record->data = in.Take(data - 1);
-  if (absl::Status status = in.Finish("znode record"); !status.ok()) return status;
+  ByteReader rest = in.Rest();
+  if (data > 0) record->data = rest.Take(data - 1);
+  if (absl::Status status = rest.Finish("znode record"); !status.ok()) return status;
   if (version != record->version || aversion != record->aversion || acl > UINT32_MAX) {
     return absl::DataLossError("znode record with a number out of range");
   }

@@ -221,6 +221,48 @@ TEST_F(SnapshotTest, LoadingFindsParentsBehindSiblingsThatSortBeforeTheirChildre
   }
 }
 
+// A record that follows a sibling takes the loader's fast path.
+TEST_F(SnapshotTest, LoadingRefusesDamageAfterASibling) {
+  Create("/a");
+  Create("/a/member-1");
+  Records records = AllRecords(tree_);
+  const std::string sound = records["n/a/member-1"];
+  const auto load = [&](const std::string& key, const std::string& value) {
+    const std::unique_ptr<DataTree> tree = DataTree::ForLoading();
+    for (const char* good : {"n/", "n/a", "n/a/member-1"}) EXPECT_TRUE(tree->LoadRecord(good, records[good]).ok());
+    return tree->LoadRecord(key, value);
+  };
+  for (const char* key : {"n/a/member-2", "n/a/member-10", "n/a/member-1/x", "n/a/member-\xc3\xa4", "n/b"})
+    EXPECT_TRUE(load(key, sound).ok()) << key;
+  for (const char* key : {"n/a/member-1", "n/a/member-0", "n/a/member-", "n/a/", "n/a/member-1/", "n/a/member-2/",
+                          "n/a/member-2/x", "n/a/member-1\n", "n/a/member-\xff", "n/a/member-1/.."}) {
+    EXPECT_TRUE(absl::IsDataLoss(load(key, sound))) << key;
+  }
+  // The czxid, in ten bytes.
+  const auto with_czxid = [&](char last) {
+    return sound.substr(0, 2) + std::string(9, '\x80') + last + sound.substr(3);
+  };
+  EXPECT_TRUE(load("n/a/member-2", with_czxid(1)).ok());
+  for (const char last : {'\x02', '\x81'}) EXPECT_TRUE(absl::IsDataLoss(load("n/a/member-2", with_czxid(last))));
+}
+
+TEST_F(SnapshotTest, LongRunsOfSiblingsLoadWithTheirOrderAndSums) {
+  Create("/a");
+  for (int i = 0; i < 1100; ++i) Create("/a/" + std::to_string(i));
+  Create("/a/55/below");
+  const std::unique_ptr<DataTree> loaded = Load(AllRecords(tree_));
+  EXPECT_EQ(loaded->ComputeDigest(), tree_.digest());
+  EXPECT_EQ(loaded->digest(), tree_.digest());
+  EXPECT_EQ(Dump(*loaded), Dump(tree_));
+  std::vector<uint64_t> sizes;
+  const auto visit = [&](const DataTree::ChildSize& child) {
+    sizes.push_back(child.znodes);
+    return true;
+  };
+  ASSERT_EQ(loaded->VisitChildSizes(access::Caller::Unrestricted(), "/", "", visit), Error::kOk);
+  EXPECT_EQ(sizes, (std::vector<uint64_t>{1102, 3}));
+}
+
 TEST_F(SnapshotTest, KindAndTtlSurvive) {
   ByteWriter out;
   out.U8(2);
