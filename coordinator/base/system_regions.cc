@@ -6,6 +6,9 @@
 
 #include "coordinator/base/check.h"
 
+// NOLINTNEXTLINE(readability-identifier-naming): jemalloc's, and null in a program without it
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old, size_t* old_size, void* value, size_t size);
+
 namespace synod {
 namespace {
 
@@ -26,6 +29,11 @@ char* AllocateHugeRegion() {
 char* NewHugeRegion() {
   char* const region = own_prefaulter == nullptr ? nullptr : own_prefaulter->Take();
   return region != nullptr ? region : AllocateHugeRegion();
+}
+
+void ReturnFreedMemory() {
+  // 4096 is MALLCTL_ARENAS_ALL.
+  if (&mallctl != nullptr) (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
 }
 
 RegionPrefaulter::RegionPrefaulter() : thread_([this] { Run(); }) {

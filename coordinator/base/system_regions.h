@@ -15,6 +15,9 @@ inline constexpr size_t kHugeRegionBytes = size_t{2} << 20;
 // one. Any thread.
 char* NewHugeRegion();
 
+// Returns the allocator's free pages to the kernel at once, instead of within seconds. Does nothing without jemalloc.
+void ReturnFreedMemory();
+
 // The kernel clears a page when it is first touched, which is a third of the time that loading a tree takes. While this
 // object exists, another thread does that for the regions that NewHugeRegion gives to the thread that created it.
 class RegionPrefaulter {

@@ -30,7 +30,8 @@ BackupSource::BackupSource(const ServerConfig& config, Executor* loop, const Clo
                                        .applied = machine->applied_index(),
                                        .zxid = machine->last_zxid(),
                                        .znodes = machine->tree().node_count(),
-                                       .disk_low = disk_low() || node->SnapshotLacksRoom()};
+                                       .disk_low = disk_low() || node->SnapshotLacksRoom(),
+                                       .unloaded = !machine->loaded()};
   };
   deps.read_barrier = [node](absl::AnyInvocable<void(bool)> done) { node->ReadBarrier(std::move(done)); };
   deps.take_snapshot = [node](absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {

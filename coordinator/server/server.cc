@@ -14,6 +14,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/base/system_random.h"
+#include "coordinator/base/system_regions.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/raft/node/node.h"
 #include "coordinator/raft/storage/side_file.h"
@@ -190,7 +191,12 @@ absl::Status Server::Impl::Build() {
   deps.loop = &loop;
   deps.syncs = &syncs;
   deps.random = &random;
-  deps.dispose = [this](statemachine::DiscardedState state) { worker.Post([old = std::move(state)] {}); };
+  deps.dispose = [this](statemachine::DiscardedState state) {
+    worker.Post([old = std::optional(std::move(state))]() mutable {
+      old.reset();
+      ReturnFreedMemory();  // before the worker builds the next tree, perhaps in another arena (D9)
+    });
+  };
   deps.close_segment = [this](std::shared_ptr<storage::File> file) { worker.Post([old = std::move(file)] {}); };
   SYNOD_ASSIGN_OR_RETURN(disk, OpenDisk(config, deps));
   if (!disk.held_seeds.empty()) config.seeds = disk.held_seeds;

@@ -16,8 +16,9 @@ from sizing_servers import Place
 
 MACHINE: Any = machine  # it has no type annotations
 
-ROWS = {"znodes": sizing_costs.znodes, "requests": sizing_costs.requests, "watches": sizing_costs.watches,
-        "sessions": sizing_costs.sessions, "observers": sizing_costs.observers, "regions": sizing_regions.regions}
+ROWS = {"znodes": sizing_costs.znodes, "snapshot": sizing_costs.snapshot_peak, "requests": sizing_costs.requests,
+        "watches": sizing_costs.watches, "sessions": sizing_costs.sessions, "observers": sizing_costs.observers,
+        "regions": sizing_regions.regions}
 NUMBER = re.compile(r"(-?\d+(?:,\d{3})*(?:\.\d+)?)")
 
 

@@ -41,6 +41,30 @@ def znodes(place: Place, scale: float) -> None:
                       leader_and_follower(used.cpu_seconds, leader, 3, 1e6 / count, "µs"))
 
 
+def snapshot_peak(place: Place, scale: float) -> None:
+    """A follower with a full tree is paused until the leader has deleted the log that it needs."""
+    print_header("Znodes", "Follower's memory", "Peak while it receives a snapshot", "Ratio", "Time to catch up")
+    count = int(2_000_000 * scale)
+    with Servers(place, keys=["logRetainMb=1", "preAllocSize=4096", "snapSizeLimitInKb=16384"]) as servers:
+        servers.load("fill", "--znodes", count, "--data", 100)
+        time.sleep(MEMORY_RETURN_SECONDS)
+        leader = servers.leader()
+        follower = next(i for i in servers.all if i != leader)
+        steady, installs = servers.resident_bytes(follower), servers.log(follower).count("installed the snapshot")
+        servers.signal(follower, signal.SIGSTOP)
+        snapshots = servers.log(leader).count("wrote a snapshot")
+        while servers.log(leader).count("wrote a snapshot") < snapshots + 3:
+            servers.load("write", "--sessions", 4, "--outstanding", 16, "--data", 10_000, "--znodes", 10, "--warm-up", 0, "--seconds", 0.3,
+                         at=[leader])
+        servers.reset_peak_memory(follower)
+        started = time.monotonic()
+        servers.signal(follower, signal.SIGCONT)
+        wait_until(lambda: servers.log(follower).count("installed the snapshot") > installs, "the follower installs a snapshot", 300)
+        servers.leader()
+        seconds, peak = time.monotonic() - started, servers.resident_bytes(follower, "VmHWM")
+        print_row(f"{count:,}", f"{steady / 2**20:,.0f} MiB", f"{peak / 2**20:,.0f} MiB", f"{peak / steady:.2f}", f"{seconds:.1f} s")
+
+
 def at_rate(servers: Servers, sessions: SteadySessions, operation: str, rate: int, seconds: float) -> tuple[Usage, float]:
     """What the servers use at a fixed request rate, and the number of replies."""
     before = servers.usage()

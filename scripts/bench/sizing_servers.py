@@ -129,6 +129,14 @@ class Servers:
     def resident_bytes(self, i: int, field: str = "VmRSS") -> int:
         return 1024 * proc_field(f"/proc/{self._processes[i].pid}/status", field)
 
+    def reset_peak_memory(self, i: int) -> None:
+        with open(f"/proc/{self._processes[i].pid}/clear_refs", "w") as file:
+            file.write("5")
+
+    def log(self, i: int) -> str:
+        with open(self._path(i, "log"), errors="replace") as file:
+            return file.read()
+
     def usage(self) -> Usage:
         pids = [self._processes[i].pid for i in self.all]
         accepted = " or ".join(f"sport = :{port}" for port in self._peer_ports)

@@ -84,7 +84,7 @@ void EnsembleFaults::StrikeAny() {
 void EnsembleFaults::OnMoment(SimServer* server, Moment moment) {
   // A damaged log is seldom cut or covered by a snapshot, and has much to get wrong then.
   const bool rare = server->mending() && (moment == Moment::kCut || moment == Moment::kInstall);
-  const uint64_t one_in = rare ? 2 : one_moment_in_;
+  const uint64_t one_in = rare || (moment == Moment::kUnload && one_moment_in_ != 0) ? 2 : one_moment_in_;
   if (one_in == 0 || ended_) return;
   const int number = kFirstInterruption + moments_++;
   Random dice = plan_->Dice(number);
@@ -106,6 +106,9 @@ void EnsembleFaults::Interrupt(SimServer& server, Moment moment) {
     if (server.Spoil(Damage::kHardStateCopy)) ++Count("damaged: a copy of a new vote");
     return;
   }
+  // The sender is lost, and the server has to get a tree from elsewhere (D9).
+  if (SimServer* leader = cast_->Leader(); moment == Moment::kUnload && leader != nullptr && !dice_.OneIn(3))
+    return Stop(*leader, dice_.Between(50, 5000));
   switch (dice_.Below(4)) {
     case 0:
       return Stop(server, dice_.Between(50, 1500));

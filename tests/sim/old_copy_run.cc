@@ -28,6 +28,7 @@ class OldCopyRun {
     server.old_copies = true;
     server.node.digest_every = 4096;  // as in production: too seldom to protect anything here
     server.node.snapshot_every_records = random_.Between(10, 100);
+    if (random_.OneIn(2)) server.node.unload_from_bytes = 0;
     server.segment_bytes = 8 << 10;
     server.retain_bytes = random_.OneIn(2) ? 0 : 1 << 20;
     const uint32_t size = random_.OneIn(3) ? 5 : 3;

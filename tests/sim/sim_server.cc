@@ -45,6 +45,8 @@ std::string MomentName(Moment moment) {
       return "a snapshot";
     case Moment::kMembership:
       return "a change of membership";
+    case Moment::kUnload:
+      return "an unload";
   }
   return "a moment";
 }
@@ -204,6 +206,7 @@ void SimServer::Start() {
 
 void SimServer::Build() {
   parts_ = std::make_unique<Parts>();
+  unloaded_at_ = LogIndex(0);
   Parts& parts = *parts_;
   parts.loop = std::make_unique<SimExecutor>(world_, &pace_);
   parts.worker = std::make_unique<SimWorker>(world_, &pace_, random_.Fork());
@@ -216,7 +219,7 @@ void SimServer::Build() {
   state_machine.watch_window_bytes = options_.watch_window_bytes;
   state_machine.ephemerals_per_command = options_.ephemerals_per_command;
   state_machine.version_known = VersionOfProgram();
-  state_machine.dispose = [this](statemachine::DiscardedState) { installed_ = true; };
+  state_machine.dispose = [this](statemachine::DiscardedState) { OnStateReplaced(); };
   parts.state_machine = std::make_unique<statemachine::StateMachine>(std::move(state_machine));
   const absl::Status opened = OpenStorage(parts);
   if (!opened.ok() && absl::IsDataLoss(opened) && std::exchange(lost_segment_, false)) {

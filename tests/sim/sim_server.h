@@ -52,7 +52,7 @@ struct ServerOptions {
 };
 
 // Steps of a server after which a fault hurts most.
-enum class Moment : uint8_t { kVote, kElection, kCut, kInstall, kMembership };
+enum class Moment : uint8_t { kVote, kElection, kCut, kInstall, kMembership, kUnload };
 std::string MomentName(Moment moment);
 
 class SimServer {
@@ -163,6 +163,7 @@ class SimServer {
   absl::Status LoadSnapshot(Parts& parts);
   bool ReleaseReserve();
   void LookAtDisk();
+  void OnStateReplaced();
   service::ServiceDependencies ServiceParts(Parts& parts);
   node::NodeDependencies NodeParts(Parts& parts);
   void Fail(const absl::Status& why);
@@ -190,6 +191,7 @@ class SimServer {
   LogIndex last_written_;   // when its last life ended
   consensus::LogEnd owed_;  // what it voted by when it found damage, until its log has that much again
   bool installed_ = false;  // a snapshot went live since the last Output
+  LogIndex unloaded_at_;    // while its tree is unloaded; else 0
   int64_t wall_jump_ms_ = 0;
   RunCounts counts_;  // of the lives that ended
   std::optional<std::string> fatal_;

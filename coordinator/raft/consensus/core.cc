@@ -67,6 +67,11 @@ void Core::SetDiskStalled(bool stalled) {
   if (!stalled) left_behind_ = false;
 }
 
+void Core::SetStateUnloaded(bool unloaded) {
+  SYNOD_CHECK(!unloaded || std::holds_alternative<Follower>(state_));
+  state_unloaded_ = unloaded;
+}
+
 void Core::PeerConnected(const Identity& peer) {
   connected_[peer.server] = peer;
   if (auto* leader = std::get_if<Leader>(&state_)) {
@@ -195,7 +200,7 @@ void Core::NoticeCommit(LogIndex before) {
 bool Core::HasOutput() const {
   if (hard_state_changed_ || configuration_changed_ || leader_work_) return true;
   if (log_.HasUnwritten() || !out_.Empty()) return true;
-  if (log_.HasCommitted() && now_ >= hand_out_blocked_until_) return true;
+  if (log_.HasCommitted() && now_ >= hand_out_blocked_until_ && !state_unloaded_) return true;
   auto* follower = std::get_if<Follower>(&state_);
   if (follower != nullptr && follower->questions.WantsQuestion()) return true;
   return role_told_ != RoleChange{role(), term_, leader()};
@@ -235,7 +240,7 @@ void Core::GatherOutput(Output* out) {
 }
 
 void Core::HandOut(Output* out) {
-  if (now_ < hand_out_blocked_until_) return;
+  if (now_ < hand_out_blocked_until_ || state_unloaded_) return;
   LogIndex next = log_.handed_out() + 1;
   // Only what was written before this Output can be read back; the rest is still cached.
   auto entries = log_.TakeCommitted(config_.apply_batch_bytes);

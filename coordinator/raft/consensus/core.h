@@ -93,6 +93,9 @@ class Core {
   void SetDiskStalled(bool stalled);
   // Whether the sync still hangs, and the core has had to ignore the leader of a newer term.
   bool left_behind() const { return left_behind_; }
+  // While the state machine is unloaded, the core hands out no entries and does not campaign. It still votes, appends
+  // and acknowledges (D9). REQUIRES a follower or learner.
+  void SetStateUnloaded(bool unloaded);
 
   // Asks for a read index (L9); the answer with the same id comes in Output.reads. Works on leader and follower.
   uint64_t RequestRead();
@@ -285,6 +288,7 @@ class Core {
   bool own_record_damaged_ = false;
   bool disk_stalled_ = false;
   bool left_behind_ = false;
+  bool state_unloaded_ = false;
   uint64_t hand_out_blocked_until_ = 0;  // tick before which a failed read is not repeated
   RoleChange role_told_;
 };

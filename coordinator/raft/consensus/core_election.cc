@@ -16,6 +16,7 @@ namespace synod::consensus {
 // L8: a server whose disk hangs could not save its own vote, and its pre-votes would hold the others back.
 bool Core::MayCampaign() const {
   if (disk_stalled_) return false;
+  if (state_unloaded_) return false;  // D9
   return (SelfIsVoter() || LosingVote()) && log_.Whole();
 }
 

@@ -16,8 +16,7 @@
 
 namespace synod::interfaces {
 
-// A state being built from a snapshot's records, beside the live one; used off the loop by one thread (D9) or at start
-// (D8).
+// A state being built from a snapshot's records; used off the loop by one thread (D9) or at start (D8).
 class StateLoader : public RecordSink {
  public:
   // Verifies the digest and internal references. DataLoss if they disagree.
@@ -71,6 +70,10 @@ class StateMachine {
   virtual std::unique_ptr<StateLoader> NewLoader() = 0;
   // Swaps the loaded state in. REQUIRES loader->Finish was OK. Watchers and sessions of this server are told (S10).
   virtual void Install(std::unique_ptr<StateLoader> loader, const SnapshotMeta& meta) = 0;
+  // Frees the bulk of the state until the next Install (D9). Meanwhile nothing may be applied, and no snapshot closed.
+  // The applied index, digest, versions and roster keep their values. REQUIRES that no cut is open.
+  virtual void Unload() = 0;
+  virtual bool loaded() const = 0;
 
   // Bytes of memory held by the state, near enough for limits (L11).
   virtual size_t memory_bytes() const = 0;

@@ -39,6 +39,7 @@
 namespace synod::node {
 
 class HistoryCheck;
+class StateUnloader;
 
 struct NodeConfig {
   consensus::CoreConfig core;
@@ -59,6 +60,7 @@ struct NodeConfig {
   uint64_t memory_limit_bytes = 0;  // of the state; 0: none (L11)
   size_t snapshot_chunk_bytes = 256 << 10;
   FormationGuards formation_guards;
+  uint64_t unload_from_bytes = 64 << 20;  // a state of this size is unloaded before a snapshot is received (D9)
 };
 
 // What the layers above hear from the node, on the loop.
@@ -75,6 +77,8 @@ class NodeObserver {
   virtual void OnPeerDown(ServerId peer) = 0;
   // The queue of proposals has room again after Submit said kFull.
   virtual void OnQueueDrained() = 0;
+  // The state machine was unloaded (D9). From now on no client may be answered, until NodeStatus::refusal is empty.
+  virtual void OnStateUnloaded() = 0;
 };
 
 struct NodeDependencies {
@@ -146,7 +150,7 @@ struct NodeStatus {
 
 // Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
 // is known and the server is not fenced (K4, D15); its Outputs are carried out one at a time; no entry is applied while
-// a received snapshot is made durable.
+// a received snapshot is made durable, or the state is unloaded.
 class Node final : public interfaces::TransportListener {
  public:
   Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart start);
@@ -271,6 +275,7 @@ class Node final : public interfaces::TransportListener {
   SnapshotScheduler scheduler_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
+  const std::unique_ptr<StateUnloader> unloader_;
   RepairExchange repairs_;
   DigestExchange digests_;
   RosterDriver roster_;

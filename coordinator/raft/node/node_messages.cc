@@ -5,6 +5,7 @@
 
 #include "coordinator/raft/node/history_check.h"
 #include "coordinator/raft/node/node.h"
+#include "coordinator/raft/node/state_unloader.h"
 
 namespace synod::node {
 
@@ -61,8 +62,8 @@ void Node::Handle(const consensus::Identity& from, interfaces::SnapshotRequest r
 }
 
 void Node::Handle(const consensus::Identity& from, interfaces::SnapshotOffer offer) {
-  // A snapshot holds committed commands only, so any peer's will do (D6).
-  receiver_.OnOffer(from, offer, offer.meta.index > deps_.state_machine->applied_index(), Now());
+  Drain();  // StateUnloader requires it
+  if (!fatal_) unloader_->OnOffer(*core_, from, offer, Now());
 }
 
 void Node::Handle(const consensus::Identity& from, interfaces::SnapshotData data) {

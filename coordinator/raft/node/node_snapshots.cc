@@ -11,6 +11,8 @@ namespace synod::node {
 
 void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done) {
   if (!core_ || fatal_) return done(absl::UnavailableError("this server has not joined an ensemble yet"));
+  if (!deps_.state_machine->loaded())
+    return done(absl::UnavailableError("this server is catching up from a snapshot; try again later"));
   if (scheduler_.running() || receiver_.finishing())
     return done(absl::UnavailableError("a snapshot is already being written; try again later"));
   scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
@@ -60,6 +62,7 @@ void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<int
   scheduler_.OnInstalled(meta.index);
   OnSnapshotDurable();
   deps_.state_machine->Install(std::move(state), meta);
+  core_->SetStateUnloaded(false);
   OnDigestChange(digests_.OnSnapshotInstalled(meta.index, core_->configuration()));
   if (keep_tail) CompactLog(meta);
   repairs_.OnSnapshotInstalled();

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "coordinator/base/bytes.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/server_number.h"
@@ -148,6 +149,11 @@ void SnapshotReceiver::GoLive(std::shared_ptr<Build> build) {
         Report(build->from, build->offer.id, build->next, State::kInstalled);
         build_.reset();
       });
+}
+
+void SnapshotReceiver::Abandon() {
+  SYNOD_CHECK(!finishing());
+  if (build_ != nullptr) DiscardOnWorker(deps_.worker, std::exchange(build_, nullptr));
 }
 
 void SnapshotReceiver::Drop(const std::shared_ptr<Build>& build, const absl::Status& why) {

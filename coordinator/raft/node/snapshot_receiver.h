@@ -1,5 +1,5 @@
-// Receives a snapshot and builds it beside the live state, off the loop (D9). Nothing of it is seen until all of it is
-// here, its digest matches, and it is durable.
+// Receives a snapshot and builds its state off the loop (D9). Nothing of it is seen until all of it is here, its digest
+// matches, and it is durable.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +50,8 @@ class SnapshotReceiver {
   bool active(absl::Duration now) const {
     return build_ != nullptr && (build_->finishing || now - build_->heard < kStale);
   }
+  // Frees what an interrupted transfer has built. REQUIRES !finishing().
+  void Abandon();
   void Stop() { scope_.Cancel(); }
 
  private:

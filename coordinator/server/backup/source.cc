@@ -26,6 +26,10 @@ constexpr absl::Duration kLeaseMin = absl::Seconds(1);
 constexpr absl::Duration kLeaseMax = absl::Seconds(60);
 constexpr absl::Duration kVerifyLease = absl::Minutes(10);
 
+absl::Status UnloadedError() {
+  return absl::UnavailableError("the server is catching up from a snapshot; use another server, or try again later");
+}
+
 absl::Status StoppingError() { return absl::UnavailableError("the server is shutting down"); }
 absl::Status NoQuorumError() { return absl::UnavailableError("no quorum"); }
 absl::Status UnknownBackupError() {
@@ -40,7 +44,9 @@ Source::Source(Dependencies dependencies) : deps_(std::move(dependencies)), next
 
 absl::Status Source::CheckEnsemble(EnsembleId wanted) const {
   if (stopped_) return StoppingError();
-  const EnsembleId own = deps_.state().ensemble;
+  const ServerState state = deps_.state();
+  if (state.unloaded) return UnloadedError();
+  const EnsembleId own = state.ensemble;
   if (own == EnsembleId(0)) return absl::UnavailableError("the server has not joined an ensemble yet");
   if (wanted == EnsembleId(0) || wanted == own) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("the server belongs to ensemble ",
@@ -98,6 +104,7 @@ void Source::TakeCut(uint64_t id) {
   const auto it = backups_.find(id);
   if (it == backups_.end()) return;
   const ServerState state = deps_.state();
+  if (state.unloaded) return Fail(id, UnloadedError());
   Header& header = it->second.header;
   header.ensemble = state.ensemble;
   header.lineage = state.lineage;

@@ -43,6 +43,7 @@ class Source {
     Zxid zxid;
     uint64_t znodes = 0;
     bool disk_low = false;
+    bool unloaded = false;  // D9
   };
   struct Dependencies {
     Executor* loop = nullptr;

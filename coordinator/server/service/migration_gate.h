@@ -22,7 +22,7 @@ class MigrationGate {
   // Whether sessions and znodes belong to the source, so that the leader must leave them alone.
   bool mirroring() const { return deps_.state.settings().mirror.active(); }
   // Whether the tree has only the system znodes.
-  bool empty() const { return !deps_.state.tree().HasUserZnodes(); }
+  bool empty() const { return deps_.state.loaded() && !deps_.state.tree().HasUserZnodes(); }
 
   MigrationStatus Status() const;
   // Why no client is served; empty if the gate is open.

@@ -127,6 +127,7 @@ struct ServerStatus {
   bool roster_changing = false;
   bool removed = false;
   bool diverged = false;  // D15: fenced
+  bool unloaded = false;  // D9: it has no tree in memory, so the numbers that describe the tree mean nothing
   std::vector<ServerId> diverged_peers;
   MigrationStatus migration;  // while it keeps clients out, `refusal` says so and a healthy server is still `ready`
 };

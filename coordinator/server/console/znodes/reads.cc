@@ -67,7 +67,8 @@ http::Response RunScan(const TreeClient& client, Start start, Respond respond) {
       },
       kServiceTimeout);
   if (!outcome) return LoopNotResponding();
-  if (!*outcome) return Failure(503, "Overloaded", "too many scans are running on this server; retry later");
+  if (!*outcome)
+    return Failure(503, "Overloaded", "this server is running too many scans, or is catching up; retry later");
   return respond(**outcome);
 }
 

@@ -97,6 +97,8 @@ grpc::ServerUnaryReactor* EnsembleService::Digest(grpc::CallbackServerContext* c
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   if (Denied("Digest", request->credentials(), *context, reactor)) return reactor;
   loop_->Post([this, reactor, reply] {
+    if (const service::ServerStatus status = service_->Status(); status.unloaded)  // D9
+      return reactor->Finish(grpc::Status(grpc::StatusCode::UNAVAILABLE, status.refusal));
     service::DigestStatus digest = service_->Digest();
     reply->set_applied_index(digest.applied.value());
     reply->set_zxid(digest.zxid.value());

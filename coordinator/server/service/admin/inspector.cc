@@ -105,6 +105,7 @@ WatcherList Inspector::Watchers(std::string_view path, size_t limit) const {
 bool Inspector::MaySee(const access::IdentitySet& who, std::string_view path) const {
   const access::Caller caller = deps_.state.CallerOf(who);
   if (caller.bypass() || path == "/") return true;
+  if (!deps_.state.loaded()) return false;
   for (size_t slash = 0; slash != std::string_view::npos; slash = path.find('/', slash + 1)) {
     const tree::Error error = deps_.state.tree().Exists(caller, slash == 0 ? "/" : path.substr(0, slash), nullptr);
     if (error != tree::Error::kOk) return false;
@@ -113,6 +114,7 @@ bool Inspector::MaySee(const access::IdentitySet& who, std::string_view path) co
 }
 
 bool Inspector::MayRead(const access::IdentitySet& who, std::string_view path) const {
+  if (!deps_.state.loaded()) return false;
   return deps_.state.tree().Exists(deps_.state.CallerOf(who), path, nullptr) != tree::Error::kNoAuth;
 }
 

@@ -85,6 +85,7 @@ ServerStatus StatusReporter::Status() const {
   out.lineage = status.lineage.IdOr(status.ensemble);
   out.superseded = status.lineage.superseded();
   out.diverged = status.diverged;
+  out.unloaded = !state.loaded();
   out.diverged_peers = status.diverged_peers;
   out.waiting_to_serve = deps_.founding.closed();
   out.fence_wait_remaining = deps_.founding.Remaining(deps_.clock.Monotonic());

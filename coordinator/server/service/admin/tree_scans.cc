@@ -214,7 +214,7 @@ bool TreeScans::LatestChanges(access::IdentitySet who, std::string path, size_t 
 }
 
 bool TreeScans::Start(std::unique_ptr<Scan> scan) {
-  if (stopped_ || scans_.size() >= kMaxTreeScans) return false;
+  if (stopped_ || !deps_.state.loaded() || scans_.size() >= kMaxTreeScans) return false;
   scans_.push_back(std::move(scan));
   PostSlice();
   return true;
@@ -227,6 +227,7 @@ void TreeScans::PostSlice() {
 
 void TreeScans::RunSlice() {
   posted_ = false;
+  if (!deps_.state.loaded()) return;
   std::unique_ptr<Scan> scan = std::move(scans_.front());
   scans_.pop_front();
   if (scan->RunSlice(deps_.state)) {

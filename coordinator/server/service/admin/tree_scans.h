@@ -14,7 +14,7 @@
 namespace synod::service {
 
 // Runs one slice of one scan per turn of the loop. A scan keeps only paths and cursors between slices, so the state may
-// change or be replaced meanwhile.
+// change or be replaced meanwhile. While the state is unloaded (D9), no scan starts, and those that run are paused.
 class TreeScans {
  public:
   class Scan {
@@ -37,6 +37,7 @@ class TreeScans {
   bool Search(access::IdentitySet who, SearchRequest request, absl::AnyInvocable<void(SearchResult)> done);
   bool LatestChanges(access::IdentitySet who, std::string path, size_t limit,
                      absl::AnyInvocable<void(ChangeList)> done);
+  void OnInstalled() { PostSlice(); }
   void Stop();
 
  private:

@@ -18,6 +18,7 @@ void QuorumMonitor::Update(const node::NodeStatus& status, absl::Duration now) {
   age_measured_at_ = now;
   if (read_only_ || !deps_.config.read_only_mode || !deps_.leader.UnavailableFor(deps_.config.hold_max, now)) return;
   if (!status.started || deps_.state.last_zxid() == Zxid(0)) return;  // there is nothing to read yet
+  if (!deps_.state.loaded()) return;
   read_only_ = true;
   SLOG_WARN("entering read-only mode: no quorum for {} ms; only clients that accept read-only mode are served",
             absl::ToInt64Milliseconds(now - deps_.leader.unavailable_since()));

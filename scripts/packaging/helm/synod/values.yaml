@@ -35,8 +35,7 @@ coordinator:
   replicas: 3
   # Set it after the first start. Pods then never form a new, empty ensemble, even if every volume is lost.
   ensembleId: ""
-  # Keys of zoo.cfg. Keep memoryLimitMb at a third of the container's memory limit or less: a server that receives
-  # a snapshot holds two trees.
+  # Keys of zoo.cfg. Keep memoryLimitMb at half of the container's memory limit or less.
   config:
     memoryLimitMb: 1024
     # The console shows no paths or data by default. Enforce authentication before you change that.

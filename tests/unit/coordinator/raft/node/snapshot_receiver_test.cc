@@ -94,6 +94,8 @@ class FakeStateMachine final : public interfaces::StateMachine {
   size_t changed_records() const override { return 0; }
   std::unique_ptr<interfaces::StateLoader> NewLoader() override { return std::make_unique<FakeLoader>(verdict); }
   void Install(std::unique_ptr<interfaces::StateLoader>, const interfaces::SnapshotMeta&) override {}
+  void Unload() override { ADD_FAILURE() << "the receiver unloads nothing"; }
+  bool loaded() const override { return true; }
   size_t memory_bytes() const override { return 0; }
   std::string AdmitCommand(std::string command, interfaces::Shortage) override { return command; }
   absl::Status verdict;

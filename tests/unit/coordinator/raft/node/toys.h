@@ -91,12 +91,14 @@ class ToyInstaller final : public interfaces::SnapshotInstaller {
 
 class ToyReader final : public interfaces::SnapshotReader {
  public:
-  explicit ToyReader(LogIndex index) : meta_{.index = index} {}
+  ToyReader(LogIndex index, absl::StatusOr<interfaces::SnapshotChunk> chunk)
+      : meta_{.index = index}, chunk_(std::move(chunk)) {}
   const interfaces::SnapshotMeta& meta() const override { return meta_; }
-  absl::StatusOr<interfaces::SnapshotChunk> ReadChunk(uint64_t, size_t) override { return absl::DataLossError("toy"); }
+  absl::StatusOr<interfaces::SnapshotChunk> ReadChunk(uint64_t, size_t) override { return chunk_; }
 
  private:
   const interfaces::SnapshotMeta meta_;
+  const absl::StatusOr<interfaces::SnapshotChunk> chunk_;
 };
 
 class ToySnapshots final : public interfaces::SnapshotStore {
@@ -109,7 +111,7 @@ class ToySnapshots final : public interfaces::SnapshotStore {
     writes.push_back(std::move(done));
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotReader>> OpenReader() override {
-    return std::make_unique<ToyReader>(newest);
+    return std::make_unique<ToyReader>(newest, chunk);
   }
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> BeginInstall(
       const interfaces::SnapshotMeta& meta) override {
@@ -117,9 +119,10 @@ class ToySnapshots final : public interfaces::SnapshotStore {
     return std::make_unique<ToyInstaller>(while_finishing);
   }
   uint64_t bytes_on_disk() const override { return 0; }
-  std::vector<absl::AnyInvocable<void(absl::Status)>> writes;  // their completions
-  std::function<absl::Status()> while_finishing;               // an install, and how that ends
-  LogIndex newest;                                             // that was begun
+  std::vector<absl::AnyInvocable<void(absl::Status)>> writes;                    // their completions
+  std::function<absl::Status()> while_finishing;                                 // an install, and how that ends
+  LogIndex newest;                                                               // that was begun
+  absl::StatusOr<interfaces::SnapshotChunk> chunk = absl::DataLossError("toy");  // what its readers give
 };
 
 class ToyTransport final : public interfaces::Transport {
@@ -176,8 +179,11 @@ class ToyState final : public interfaces::StateMachine {
   std::unique_ptr<interfaces::StateLoader> NewLoader() override { return std::make_unique<ToyLoader>(); }
   void Install(std::unique_ptr<interfaces::StateLoader>, const interfaces::SnapshotMeta& meta) override {
     applied = meta.index;
+    unloaded = false;
   }
-  size_t memory_bytes() const override { return 0; }
+  void Unload() override { unloaded = true; }
+  bool loaded() const override { return !unloaded; }
+  size_t memory_bytes() const override { return bytes; }
   std::string AdmitCommand(std::string command, interfaces::Shortage short_of) override {
     shortage = short_of;
     return short_of == interfaces::Shortage::kVersion ? "no" : command;
@@ -185,6 +191,8 @@ class ToyState final : public interfaces::StateMachine {
   uint32_t VersionOf(std::string_view command) const override { return command.starts_with("version 2") ? 2 : 1; }
 
   LogIndex applied;
+  bool unloaded = false;
+  size_t bytes = 0;
   uint32_t known = 1;
   interfaces::Shortage shortage = interfaces::Shortage::kNone;  // at the last AdmitCommand
   std::vector<std::string> commands;
@@ -198,7 +206,9 @@ class Observer final : public NodeObserver {
   void OnPeerUp(ServerId) override {}
   void OnPeerDown(ServerId) override {}
   void OnQueueDrained() override {}
+  void OnStateUnloaded() override { ++unloads; }
   int resubmits = 0;
+  int unloads = 0;
 };
 
 class ExecutorClock final : public Clock {
