@@ -1,10 +1,12 @@
 """What the offsets of groups look like from outside: to a monitor that reads __consumer_offsets with kafka-python, and to an ensemble with
 a memory limit."""
+import contextlib
 import struct
 import sys
 
 from kafka import KafkaConsumer, TopicPartition
 from kazoo.client import KazooClient
+from kazoo.exceptions import SystemZookeeperError
 
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch, arguments
@@ -82,6 +84,28 @@ def new_groups_are_refused_before_the_ensemble_is_full(cluster):
     equal(commit(connect(cluster), "run-1", 6, PARTITIONS), set(), "an existing group after a restart")
 
 
+def a_full_ensemble_still_elects_leaders_and_takes_existing_offsets(cluster):  # L11
+    client, made = KazooClient(cluster.hosts()), 0
+    client.start(DEADLINE_SECONDS)
+    with contextlib.suppress(SystemZookeeperError):
+        while made < 2 * MEMORY_LIMIT_MB:
+            client.create(f"/fill-{made}", bytes(1_000_000))
+            made += 1
+    check(made <= MEMORY_LIMIT_MB, "the ensemble is full")
+    equal(commit(connect(cluster), "run-0", 10**12, PARTITIONS), set(), "offsets with more digits")
+    cluster.kill_broker(1, "TERM")
+    cluster.start_broker(1)
+    cluster.wait_broker(1)
+    broker = connect(cluster)
+    eventually(lambda: {partition["leader_id"] for topic in broker.ask("Metadata")["topics"] for partition in topic["partitions"]} == {1},
+               "the restarted broker leads every partition", DEADLINE_SECONDS)
+    equal(commit(broker, "run-1", 10**12, PARTITIONS), set(), "offsets after a restart")
+    with contextlib.suppress(SystemZookeeperError):
+        client.create("/more")
+    equal(client.exists("/more"), None, "the ensemble is still full")
+    client.stop()
+
+
 def main():
     given = arguments(__doc__, 21300).parse_args()
     report, scratch = Report(given.only), Scratch("kafka-group-storage", given.data)
@@ -90,7 +114,8 @@ def main():
         cluster.up()
         topic = {"name": "t", "num_partitions": PARTITIONS, "replication_factor": 1}
         equal(errors(connect(cluster).ask("CreateTopics", topics=[topic], timeout_ms=DEADLINE_SECONDS * 1000)), set())
-        for test in (a_monitor_finds_the_offsets_topic_and_reads_it_to_the_end, new_groups_are_refused_before_the_ensemble_is_full):
+        for test in (a_monitor_finds_the_offsets_topic_and_reads_it_to_the_end, new_groups_are_refused_before_the_ensemble_is_full,
+                     a_full_ensemble_still_elects_leaders_and_takes_existing_offsets):
             report.run(test.__name__, test, cluster)
     finally:
         cluster.down()

@@ -1,0 +1,48 @@
+// Decides which writes the leader still logs while memory or disk space is short (L11).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "coordinator/raft/interfaces/state_machine.h"
+#include "coordinator/state/statemachine/growth_bound.h"
+#include "coordinator/state/statemachine/state.h"
+
+namespace synod::statemachine {
+
+// Used by the leader, on the loop. It is not replicated: a refusal is logged in place of the command.
+//
+// At the memory limit it admits every command that cannot add data. A full disk admits only those that free some,
+// because the others could go on for ever and fill the log. A command is judged before the earlier ones are applied, so
+// their possible effects are kept until then. Otherwise pipelined writes could each spend the same freed bytes.
+//
+// Brokers must also lengthen a number, add a replica to an in-sync set, register and elect a controller. So at the
+// memory limit, gRPC sessions may add a few bytes at a time until the tree has used up a reserve.
+//
+// Invariant: `pending_` is the sum of `admitted_`.
+class Admission {
+ public:
+  static constexpr int64_t kReserveBytesMin = 1 << 20;
+  static constexpr int64_t kReserveShare = 64;  // of the tree, if that is more
+
+  // `shortage` is kMemory or kDisk. An admitted command is remembered until Forget.
+  bool Admit(const State& state, std::string_view command, interfaces::Shortage shortage);
+  // The command has been applied, or will not be logged.
+  void Forget(std::string_view command);
+  // The next shortage has a new reserve.
+  void EndShortage() { size_at_limit_.reset(); }
+
+ private:
+  bool FitsReserve(const State& state, const GrowthBound& bound) const;
+
+  std::multimap<std::string, GrowthBound, std::less<>> admitted_;  // by the command's bytes
+  PendingEffects pending_;
+  std::optional<int64_t> size_at_limit_;  // of the tree
+};
+
+}  // namespace synod::statemachine
