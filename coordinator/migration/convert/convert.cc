@@ -41,7 +41,7 @@ zkdata::Node NodeOfView(const tree::ZnodeView& view, std::shared_ptr<const acces
 // had children, and delete it. The empty containers that really had some are those that Synod deletes in the end.
 void ResetUnusedContainers(const tree::DataTree& tree, zkdata::Image* image) {
   std::set<std::string> used;
-  for (tree::IdleNode& node : tree.FindIdle(INT64_MAX, 0, SIZE_MAX)) used.insert(std::move(node.path));
+  for (tree::IdleNode& node : tree.FindIdle({.emptied = Zxid(INT64_MAX)}, SIZE_MAX)) used.insert(std::move(node.path));
   const int64_t container = zkdata::StoredOwner({.kind = LifetimeKind::kContainer});
   std::map<std::string, zkdata::Node> unused;
   for (const auto& [path, node] : image->nodes()) {

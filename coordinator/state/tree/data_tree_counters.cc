@@ -21,7 +21,7 @@ Error DataTree::RaiseSequence(const ChangeContext& context, std::string_view pat
   if (error != Error::kOk) return error;
   const NodeStore& store = impl_->table.store();
   if (store.at(handle).kind == NodeKind::kEphemeral) return Error::kNoChildrenForEphemerals;
-  if (next > store.NextSequence(handle)) impl_->writer.SetSequence(context, handle, next);
+  if (next > store.NextSequence(handle)) impl_->writer.SetSequence(handle, next);
   if (stat != nullptr) *stat = impl_->quotas.ShownStat(handle);
   return Error::kOk;
 }

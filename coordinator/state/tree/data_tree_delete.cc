@@ -72,21 +72,32 @@ Error DataTree::RemoveIdle(const ChangeContext& context, const IdleNode& node) {
   const Znode& znode = impl_->table.store().at(handle);
   if (Zxid(znode.czxid) != node.czxid || Zxid(znode.mzxid) != node.mzxid) return Error::kBadVersion;
   if (impl_->table.store().child_count(handle) != 0) return Error::kNotEmpty;
-  std::optional<uint64_t> since = impl_->table.IdleSince(handle);
-  if (!since.has_value()) return Error::kBadArguments;
-  // Since when a container has been idle is not asked: after a load a server knows less of it than others (L5).
-  if (znode.kind == NodeKind::kTtl && *since > context.log_clock_us) return Error::kBadArguments;
+  const std::optional<IdleKey> key = impl_->table.IdleKeyOf(handle);
+  if (!key.has_value()) return Error::kBadArguments;
+  // Only the leader knows a container's age, and how long it must be kept (L5).
+  const bool due =
+      key->kind == IdleKind::kTtl ? key->at <= context.log_clock_us : node.unused == (key->kind == IdleKind::kUnused);
+  if (!due) return Error::kBadArguments;
   impl_->writer.RemoveNode(context, handle, node.path);
   return Error::kOk;
 }
 
-std::vector<IdleNode> DataTree::FindIdle(uint64_t log_clock_us, uint64_t container_idle_us, size_t max) const {
+std::vector<IdleNode> DataTree::FindIdle(const IdleBounds& bounds, size_t max) const {
+  const ZnodeTable& table = impl_->table;
+  const IdleIndex::Bounds limits = {bounds.log_clock_us, static_cast<uint64_t>(bounds.emptied.value()),
+                                    static_cast<uint64_t>(bounds.unused.value())};
   std::vector<IdleNode> nodes;
-  for (Handle handle : impl_->table.idle().Due(log_clock_us, container_idle_us, max)) {
-    const Znode& node = impl_->table.store().at(handle);
-    nodes.push_back(IdleNode{impl_->table.store().Path(handle), Zxid(node.czxid), Zxid(node.mzxid)});
+  for (const auto& [kind, handle] : table.idle().Due(limits, max)) {
+    const Znode& node = table.store().at(handle);
+    nodes.push_back({table.store().Path(handle), Zxid(node.czxid), Zxid(node.mzxid), kind == IdleKind::kUnused});
   }
   return nodes;
+}
+
+AgingZnodes DataTree::Aging() const {
+  const IdleIndex& idle = impl_->table.idle();
+  return {impl_->table.ttl_count(), Zxid(static_cast<int64_t>(idle.Last(IdleKind::kEmptied))),
+          Zxid(static_cast<int64_t>(idle.Last(IdleKind::kUnused)))};
 }
 
 }  // namespace synod::tree

@@ -69,7 +69,7 @@ void DataTree::PutZnode(const ChangeContext& context, const ZnodeView& znode) {
                            .data = znode.data};
   if (const Handle handle = impl_->table.Find(znode.path); handle != kNoHandle) {
     SYNOD_CHECK(record.kind != NodeKind::kEphemeral || impl_->table.store().child_count(handle) == 0);
-    return impl_->writer.ReplaceNode(handle, znode.path, record, context.log_clock_us);
+    return impl_->writer.ReplaceNode(handle, znode.path, record);
   }
   const Handle parent = impl_->table.Find(ParentPath(znode.path));
   SYNOD_CHECK(parent != kNoHandle);
@@ -130,7 +130,7 @@ Error DataTree::SetStat(const ChangeContext& context, std::string_view path, Zxi
   record.mtime_ms = wanted.mtime_ms;
   record.version = wanted.version;
   record.aversion = wanted.aversion;
-  impl_->writer.ReplaceNode(handle, path, record, context.log_clock_us);
+  impl_->writer.ReplaceNode(handle, path, record);
   if (visible) impl_->writer.AddEvent(EventType::kDataChanged, context, path, handle);
   if (stat != nullptr) *stat = impl_->quotas.ShownStat(handle);
   return Error::kOk;

@@ -5,37 +5,36 @@
 namespace synod::tree {
 
 bool IdleIndex::Earlier::operator()(const Entry& a, const Entry& b) const {
-  if (a.at_us != b.at_us) return a.at_us < b.at_us;
+  if (a.at != b.at) return a.at < b.at;
   int64_t czxid_a = store->at(a.node).czxid;
   int64_t czxid_b = store->at(b.node).czxid;
   return czxid_a != czxid_b ? czxid_a < czxid_b : store->PathBefore(a.node, b.node);
 }
 
-IdleIndex::Set& IdleIndex::SetOf(Handle node) {
-  return ttl_.key_comp().store->at(node).kind == NodeKind::kTtl ? ttl_ : containers_;
+void IdleIndex::Add(IdleKey key, Handle node) {
+  SYNOD_CHECK(sets_[static_cast<size_t>(key.kind)].insert(Entry{key.at, node}).second);
 }
 
-void IdleIndex::Add(uint64_t at_us, Handle node) { SYNOD_CHECK(SetOf(node).insert(Entry{at_us, node}).second); }
+void IdleIndex::Remove(IdleKey key, Handle node) {
+  SYNOD_CHECK_EQ(sets_[static_cast<size_t>(key.kind)].erase(Entry{key.at, node}), 1u);
+}
 
-void IdleIndex::Remove(uint64_t at_us, Handle node) { SYNOD_CHECK_EQ(SetOf(node).erase(Entry{at_us, node}), 1u); }
-
-std::vector<Handle> IdleIndex::Due(uint64_t now_us, uint64_t container_idle_us, size_t max) const {
-  std::vector<Handle> due;
-  auto ttl = ttl_.begin();
-  auto container = containers_.begin();
-  while (due.size() < max) {
-    bool has_ttl = ttl != ttl_.end() && ttl->at_us <= now_us;
-    bool has_container =
-        container != containers_.end() && container->at_us <= now_us && now_us - container->at_us >= container_idle_us;
-    if (!has_ttl && !has_container) break;
-    bool take_ttl = has_ttl;
-    if (has_ttl && has_container) {
-      // Not beyond now_us, as it is due.
-      take_ttl = ttl_.key_comp()(*ttl, Entry{container->at_us + container_idle_us, container->node});
+std::vector<std::pair<IdleKind, Handle>> IdleIndex::Due(const Bounds& bounds, size_t max) const {
+  std::vector<std::pair<IdleKind, Handle>> due;
+  std::array<Set::const_iterator, kKinds> next = {sets_[0].begin(), sets_[1].begin(), sets_[2].begin()};
+  for (bool found = true; std::exchange(found, false);) {
+    for (size_t kind = 0; kind < kKinds && due.size() < max; ++kind) {
+      if (next[kind] == sets_[kind].end() || next[kind]->at > bounds[kind]) continue;
+      due.emplace_back(static_cast<IdleKind>(kind), (next[kind]++)->node);
+      found = true;
     }
-    due.push_back(take_ttl ? (ttl++)->node : (container++)->node);
   }
   return due;
+}
+
+uint64_t IdleIndex::Last(IdleKind kind) const {
+  const Set& set = sets_[static_cast<size_t>(kind)];
+  return set.empty() ? 0 : set.rbegin()->at;
 }
 
 }  // namespace synod::tree

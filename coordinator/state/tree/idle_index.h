@@ -1,9 +1,11 @@
-// Containers and TTL nodes that may be removed, by time (sections 8.5, 8.6), so that nobody ever looks for them.
-// Private to tree; used by one thread.
+// Childless containers and TTL znodes, in the order in which they fall due (sections 8.5, 8.6), so that the leader
+// never scans the tree for them. Private to tree; used by one thread.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
@@ -11,27 +13,42 @@
 
 namespace synod::tree {
 
+enum class IdleKind : uint8_t {
+  kTtl,      // ordered by the log clock at which the TTL is over
+  kEmptied,  // a container, ordered by the zxid that deleted its last child
+  kUnused,   // a container that never had a child, ordered by the zxid of its last write
+};
+struct IdleKey {
+  IdleKind kind;
+  uint64_t at;
+};
+
 class IdleIndex {
  public:
+  static constexpr size_t kKinds = 3;
+  using Bounds = std::array<uint64_t, kKinds>;  // by IdleKind
+
   // `store` outlives it.
-  explicit IdleIndex(const NodeStore& store) : ttl_(Earlier{&store}), containers_(Earlier{&store}) {}
+  explicit IdleIndex(const NodeStore& store)
+      : sets_{Set(Earlier{&store}), Set(Earlier{&store}), Set(Earlier{&store})} {}
 
-  // `at_us`, by the log clock: a TTL node's time is over then; a container has had no children since then. REQUIRES a
-  // node of one of these kinds, not there, attached to the tree, as all that are there.
-  void Add(uint64_t at_us, Handle node);
-  // REQUIRES there, with the same time.
-  void Remove(uint64_t at_us, Handle node);
+  // REQUIRES a znode that is attached to the tree and not in the index.
+  void Add(IdleKey key, Handle node);
+  // REQUIRES that it was added with the same key.
+  void Remove(IdleKey key, Handle node);
 
-  // TTL nodes whose time is over and containers idle for `container_idle_us`, at most `max`, in the order in which they
-  // fell due; together: by (czxid, path). Costs what it returns.
-  std::vector<Handle> Due(uint64_t now_us, uint64_t container_idle_us, size_t max) const;
+  // At most `max` znodes whose key is within the bound of its kind. The kinds take turns, so that a backlog of one does
+  // not hold up the others. Equal keys are ordered by czxid and path. Costs what it returns.
+  std::vector<std::pair<IdleKind, Handle>> Due(const Bounds& bounds, size_t max) const;
+  // The highest key of that kind; 0 if there is none.
+  uint64_t Last(IdleKind kind) const;
 
-  // About.
-  size_t memory_bytes() const { return (ttl_.size() + containers_.size()) * 24; }
+  // An estimate.
+  size_t memory_bytes() const { return (sets_[0].size() + sets_[1].size() + sets_[2].size()) * 24; }
 
  private:
   struct Entry {
-    uint64_t at_us;
+    uint64_t at;
     Handle node;
   };
   struct Earlier {
@@ -39,10 +56,8 @@ class IdleIndex {
     bool operator()(const Entry& a, const Entry& b) const;
   };
   using Set = absl::btree_set<Entry, Earlier>;
-  Set& SetOf(Handle node);
 
-  Set ttl_;
-  Set containers_;
+  std::array<Set, kKinds> sets_;  // by IdleKind
 };
 
 }  // namespace synod::tree

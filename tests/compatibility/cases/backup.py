@@ -63,7 +63,7 @@ def write(release, cluster):
                 eventually(lambda: list(archive.glob("*.log")), "the archiver has taken its backup", TIMEOUT)
                 points = {"the backup": _point(release, cluster, FILE), **write_archive_points(release, cluster, owner)}
                 end = int(owner.do(sync={"path": "/"})["zxid"])
-                eventually(lambda: _verified(archive)["last_zxid"] == end, f"zxid {end} is archived", TIMEOUT)
+                eventually(lambda: _verified(archive)["last_zxid"] >= end, f"zxid {end} is archived", TIMEOUT)
             finally:
                 archiver.terminate()
     lineage = stored_ensemble.status(release, cluster, 1)["ensemble_id"]

@@ -21,9 +21,9 @@ void IdleRemover::Update(bool leading_and_caught_up, Term term, absl::Duration n
   proposed_.clear();
 }
 
-std::vector<tree::IdleNode> IdleRemover::Due(const tree::DataTree& tree, uint64_t log_clock_us, absl::Duration now) {
-  if (!active_ || options_.per_minute == 0) return {};
-  const double per_second = options_.per_minute / 60.0;
+std::vector<tree::IdleNode> IdleRemover::Due(const tree::DataTree& tree, tree::IdleBounds bounds, absl::Duration now) {
+  if (!active_ || per_minute_ == 0) return {};
+  const double per_second = per_minute_ / 60.0;
   allowed_ = std::min(allowed_ + per_second * absl::ToDoubleSeconds(now - refilled_), std::max(per_second, 1.0));
   refilled_ = now;
   for (auto it = proposed_.begin(); it != proposed_.end();) {
@@ -31,10 +31,11 @@ std::vector<tree::IdleNode> IdleRemover::Due(const tree::DataTree& tree, uint64_
   }
   if (allowed_ < 1 || proposed_.size() >= kProposedMax) return {};
   // The oldest due come first, so those already proposed are among the first found.
-  const auto wanted = std::min(static_cast<size_t>(allowed_), kProposedMax - proposed_.size());
-  const auto idle_us = static_cast<uint64_t>(absl::ToInt64Microseconds(options_.container_idle));
+  const auto wanted = std::min({static_cast<size_t>(allowed_), kProposedMax - proposed_.size(), kProposedMax / 4});
+  // Beside an older release, the removal of an unused container is refused (L6). That must not hold up the others.
+  if (proposed_.size() >= kProposedMax / 2) bounds.unused = Zxid(0);
   std::vector<tree::IdleNode> due;
-  for (tree::IdleNode& node : tree.FindIdle(log_clock_us, idle_us, proposed_.size() + wanted)) {
+  for (tree::IdleNode& node : tree.FindIdle(bounds, proposed_.size() + wanted)) {
     if (due.size() == wanted) break;
     if (!proposed_.try_emplace(node.path, now).second) continue;
     due.push_back(std::move(node));

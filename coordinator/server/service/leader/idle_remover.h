@@ -16,26 +16,21 @@ namespace synod::service {
 // goes is decided when the command is applied (RemoveIdleOp), by what the node is then.
 class IdleRemover {
  public:
-  struct Options {
-    absl::Duration container_idle;
-    uint32_t per_minute = 0;
-  };
-  explicit IdleRemover(const Options& options) : options_(options) {}
+  explicit IdleRemover(uint32_t per_minute) : per_minute_(per_minute) {}
 
   // Call before every other use. Leading anew (another term): what was proposed may be lost.
   void Update(bool leading_and_caught_up, Term term, absl::Duration now);
   bool active() const { return active_; }
 
   // The nodes to propose now; each counts as proposed until OnApplied, or for ten seconds (a proposal may be lost).
-  // `log_clock_us`: the leader's (L5).
-  std::vector<tree::IdleNode> Due(const tree::DataTree& tree, uint64_t log_clock_us, absl::Duration now);
+  std::vector<tree::IdleNode> Due(const tree::DataTree& tree, tree::IdleBounds bounds, absl::Duration now);
   // It could not be handed over: due again.
   void NotProposed(std::string_view path);
   // A RemoveIdleOp of this path was applied, whatever came of it.
   void OnApplied(std::string_view path) { NotProposed(path); }
 
  private:
-  const Options options_;
+  const uint32_t per_minute_;
   bool active_ = false;
   Term term_;
   double allowed_ = 0;  // a second's worth at most

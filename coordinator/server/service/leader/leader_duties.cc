@@ -11,8 +11,9 @@ namespace {
 
 constexpr absl::Duration kStepLost = absl::Seconds(5);  // after that a step is proposed again
 
-std::string Encoded(statemachine::Operation operation) {
+std::string Encoded(statemachine::Operation operation, uint32_t version = 1) {
   statemachine::Command command;
+  command.version = version;
   command.operation = std::move(operation);
   return statemachine::EncodeCommand(command);
 }
@@ -20,7 +21,11 @@ std::string Encoded(statemachine::Operation operation) {
 }  // namespace
 
 LeaderDuties::LeaderDuties(const Options& options, const statemachine::StateMachine* state_machine, ServiceStats* stats)
-    : state_machine_(state_machine), stats_(stats), idle_(options.idle), settings_(options.settings) {}
+    : state_machine_(state_machine),
+      stats_(stats),
+      clock_(options.clock, state_machine),
+      idle_(options.removals_per_minute),
+      settings_(options.settings) {}
 
 void LeaderDuties::Update(bool leading_and_caught_up, Term term, absl::Duration now) {
   const bool anew = leading_and_caught_up && (!idle_.active() || term != term_);
@@ -31,6 +36,7 @@ void LeaderDuties::Update(bool leading_and_caught_up, Term term, absl::Duration 
   settings_proposed_.clear();
   settings_due_ = leading_and_caught_up && !settings_.empty();
   if (!leading_and_caught_up) return;
+  clock_.BeginLeading();
   for (SessionId session : state_machine_->sessions().closing()) closing_.emplace(session, std::nullopt);
 }
 
@@ -39,6 +45,11 @@ void LeaderDuties::Run(uint64_t log_clock_us, absl::Duration now, Propose propos
   RunClosing(now, propose);
   if (settings_due_) RunSettings(propose);
   RunIdle(log_clock_us, now, propose);
+}
+
+void LeaderDuties::RunWhileMirroring(uint64_t log_clock_us, Propose propose) {
+  if (!active()) return;
+  for (statemachine::Operation& reset : clock_.TakeResets(log_clock_us)) propose(Encoded(std::move(reset)));
 }
 
 void LeaderDuties::RunClosing(absl::Duration now, Propose propose) {
@@ -71,11 +82,13 @@ void LeaderDuties::RunSettings(Propose propose) {
 
 void LeaderDuties::RunIdle(uint64_t log_clock_us, absl::Duration now, Propose propose) {
   bool room = true;
-  for (tree::IdleNode& node : idle_.Due(state_machine_->tree(), log_clock_us, now)) {
+  for (tree::IdleNode& node : idle_.Due(state_machine_->tree(), clock_.Advance(log_clock_us), now)) {
     std::string path = node.path;
-    room = room && propose(Encoded(statemachine::RemoveIdleOp{std::move(node.path), node.czxid, node.mzxid}));
+    const uint32_t version = node.unused ? statemachine::kUnusedContainerVersion : 1;
+    room = room && propose(Encoded(statemachine::RemoveIdleOp{std::move(node.path), node.czxid, node.mzxid}, version));
     if (!room) idle_.NotProposed(path);
   }
+  for (statemachine::Operation& operation : clock_.TakeOperations(log_clock_us)) propose(Encoded(std::move(operation)));
 }
 
 void LeaderDuties::OnApplied(const statemachine::Command& command, const statemachine::Outcome& outcome,

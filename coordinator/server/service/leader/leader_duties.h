@@ -1,5 +1,5 @@
-// What the leader writes into the log of its own accord besides expiries: removals of idle nodes, the rest of closing
-// sessions, the settings of its configuration.
+// What the leader writes into the log of its own accord besides expiries: removals of idle nodes and the clock that
+// they age by, the rest of closing sessions, the settings of its configuration.
 #pragma once
 
 #include <optional>
@@ -11,6 +11,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "coordinator/base/ids.h"
+#include "coordinator/server/service/leader/idle_clock.h"
 #include "coordinator/server/service/leader/idle_remover.h"
 #include "coordinator/server/service/status.h"
 #include "coordinator/state/statemachine/state_machine.h"
@@ -22,7 +23,8 @@ namespace synod::service {
 class LeaderDuties {
  public:
   struct Options {
-    IdleRemover::Options idle;
+    IdleClock::Options clock;
+    uint32_t removals_per_minute = 0;
     std::vector<std::pair<std::string, std::string>> settings;  // name, value
   };
   // Hands an encoded command to the log; false: no room, later.
@@ -41,6 +43,8 @@ class LeaderDuties {
   void RunSettingsOnly(Propose propose) {
     if (active() && settings_due_) RunSettings(propose);
   }
+  // Call instead of Run, besides RunSettingsOnly, while the ensemble mirrors ZooKeeper.
+  void RunWhileMirroring(uint64_t log_clock_us, Propose propose);
   // Every command that nobody waits for: the answer to a proposal, maybe. Goes on with a closing session at once.
   void OnApplied(const statemachine::Command& command, const statemachine::Outcome& outcome, absl::Duration now,
                  Propose propose);
@@ -56,6 +60,7 @@ class LeaderDuties {
 
   const statemachine::StateMachine* const state_machine_;
   ServiceStats* const stats_;
+  IdleClock clock_;
   IdleRemover idle_;
   Term term_;
   absl::btree_map<SessionId, std::optional<absl::Duration>> closing_;  // when its next step was proposed

@@ -12,8 +12,10 @@ namespace synod::service {
 LeaderTasks::LeaderTasks(const Dependencies& deps)
     : deps_(deps),
       expirer_(deps.config.expiry_tick),
-      duties_({{deps.config.container_idle, deps.config.removals_per_minute}, deps.config.settings}, &deps.state,
-              &deps.metrics.counters()) {}
+      duties_({{deps.config.container_idle, deps.config.container_unused},
+               deps.config.removals_per_minute,
+               deps.config.settings},
+              &deps.state, &deps.metrics.counters()) {}
 
 void LeaderTasks::Update(absl::Duration now) {
   UpdateExpirer(now);
@@ -45,6 +47,7 @@ void LeaderTasks::Restart(absl::Duration now) {
 
 void LeaderTasks::Run(absl::Duration now) {
   ExpireSessions(now);
+  if (deps_.migration.mirroring()) duties_.RunWhileMirroring(deps_.leader.node().LogClockUs(), Proposer());
   if (Suspended()) return duties_.RunSettingsOnly(Proposer());
   duties_.Run(deps_.leader.node().LogClockUs(), now, Proposer());
 }

@@ -140,6 +140,18 @@ TEST_F(ContainersTest, CheckIntervalIsHowLongAContainerStaysEmpty) {
   EXPECT_TRUE(Eventually([&] { return !There("/c"); }));
 }
 
+TEST_F(ContainersTest, MaxNeverUsedIntervalIsHowLongAContainerWaitsForItsFirstChild) {
+  Start("znode.container.checkIntervalMs=1\n");
+  v1::Request create = CreateRequest("/unused", "");
+  create.mutable_create()->set_mode(v1::CONTAINER);
+  ASSERT_EQ(Call(create), grpc::StatusCode::OK);
+  MakeIdleContainer("/used");
+  ASSERT_TRUE(Eventually([&] { return !There("/used"); }));
+  EXPECT_TRUE(There("/unused"));
+  Start("znode.container.maxNeverUsedIntervalMs=20\n");
+  EXPECT_TRUE(Eventually([&] { return !There("/unused"); }));
+}
+
 TEST_F(ContainersTest, MaxPerMinuteIsHowFastTheyGo) {
   Start("znode.container.checkIntervalMs=3600000\n");
   for (const char* path : {"/c1", "/c2", "/c3"}) MakeIdleContainer(path);

@@ -132,8 +132,8 @@ TEST_F(Mirror, ZxidsSessionIdsCountersAndTtlsContinue) {  // Z3
   EXPECT_EQ(h_.StatOf("/wrapped").cversion, 2);
   EXPECT_EQ(h_.Unary(CreateOp{"/wrapped/", "", CreateMode::kPersistentSequential}).result.path, "/wrapped/2147483649");
   // The wall clock is at 1 s, so /ttl has 2 s left.
-  EXPECT_EQ(h_.machine.tree().FindIdle(2'999'999, 0, 9).size(), 1u);
-  EXPECT_EQ(h_.machine.tree().FindIdle(3'000'000, 0, 9).size(), 2u);
+  EXPECT_EQ(h_.machine.tree().FindIdle({2'999'999, h_.machine.last_zxid()}, 9).size(), 1u);
+  EXPECT_EQ(h_.machine.tree().FindIdle({3'000'000, h_.machine.last_zxid()}, 9).size(), 2u);
 }
 
 TEST_F(Mirror, TheZxidDoesNotGoBackToThatOfASmallSource) {  // Z3
@@ -283,8 +283,8 @@ TEST_F(Mirror, TheBuilderMakesASnapshotThatContinuesTheSource) {  // Z3
   ASSERT_TRUE(meta.ok());
   ASSERT_TRUE(Load(store_, *meta, &h_.machine).ok());
   EXPECT_TRUE(ExactTreeOf(h_.machine)["/ttl"] == std::tuple(NodeData(), acl, ttl));
-  EXPECT_EQ(h_.machine.tree().FindIdle(1'999'999, 0, 9).size(), 0u);
-  EXPECT_EQ(h_.machine.tree().FindIdle(2'000'000, 0, 9).size(), 1u);
+  EXPECT_EQ(h_.machine.tree().FindIdle({1'999'999, h_.machine.last_zxid()}, 9).size(), 0u);
+  EXPECT_EQ(h_.machine.tree().FindIdle({2'000'000, h_.machine.last_zxid()}, 9).size(), 1u);
   EXPECT_EQ(h_.Attach(kNegativeId, 1, 7).zxid, kMirrored.zxid + 1);
 }
 

@@ -77,10 +77,10 @@ TEST_F(RestoreTest, OnlyUsedContainersBecomeIdleAndTtlsRestart) {  // K7
   h_.now_ms = 5000;
   h_.Numbered(h_.NewSession(), 1, CreateOp{"/used/e", "", CreateMode::kEphemeral});
   RestoreAndReload(kFloor, 1000);
-  const auto idle = h_.machine.tree().FindIdle(9'999'000, 1000, 10);
+  const auto idle = h_.machine.tree().FindIdle({9'999'000, h_.machine.last_zxid()}, 10);
   ASSERT_EQ(idle.size(), 1u);
   EXPECT_EQ(idle[0].path, "/used");
-  EXPECT_EQ(h_.machine.tree().FindIdle(10'000'000, 1000, 10).size(), 2u);
+  EXPECT_EQ(h_.machine.tree().FindIdle({10'000'000, h_.machine.last_zxid()}, 10).size(), 2u);
 }
 
 TEST_F(RestoreTest, ARefusalChangesNothing) {  // K5, K7

@@ -31,8 +31,6 @@ namespace {
 
 using tree::Error;
 
-constexpr uint64_t kContainerIdleUs = 10'000;
-
 StateMachineOptions Options() { return {.ephemerals_per_command = 3}; }
 
 std::string ShowStat(const tree::Stat& s) {
@@ -155,7 +153,7 @@ class Scenario {
 
   std::string ShowIdle() {
     std::string out;
-    for (const tree::IdleNode& node : h_->machine.tree().FindIdle(h_->now_ms * 1000, kContainerIdleUs, 100))
+    for (const tree::IdleNode& node : h_->machine.tree().FindIdle({h_->now_ms * 1000, h_->machine.last_zxid()}, 100))
       absl::StrAppend(&out, "idle ", node.path, " czxid ", node.czxid.value(), " mzxid ", node.mzxid.value(), "\n");
     return out.empty() ? "nothing idle\n" : out;
   }

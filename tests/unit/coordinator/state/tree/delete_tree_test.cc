@@ -52,9 +52,10 @@ class DeleteTreeTest : public testing::Test {
     }
     return paths;
   }
-  std::vector<std::string> Idle(uint64_t clock_us, uint64_t container_idle_us = 0, size_t max = 100) {
+  std::vector<std::string> Idle(uint64_t clock_us, int64_t emptied = 0, int64_t unused = 0, size_t max = 100) {
     std::vector<std::string> paths;
-    for (const IdleNode& node : tree_.FindIdle(clock_us, container_idle_us, max)) paths.push_back(node.path);
+    for (const IdleNode& node : tree_.FindIdle({clock_us, Zxid(emptied), Zxid(unused)}, max))
+      paths.push_back(node.path);
     return paths;
   }
   IdleNode Seen(const std::string& path) {
@@ -189,30 +190,47 @@ TEST_F(DeleteTreeTest, TtlNodeIsIdleWhenItsTimeIsOverAndItHasNoChildren) {
 
 TEST_F(DeleteTreeTest, ContainerIsIdleOnceItsLastChildWent) {  // 8.5
   CreateContainer("/c");
-  EXPECT_THAT(Idle(UINT64_MAX), IsEmpty());  // never used
+  EXPECT_THAT(Idle(UINT64_MAX, INT64_MAX), IsEmpty());  // never used
   Create("/c/1");
   Create("/c/2");
-  tree_.Delete(At(1000), "/c/1", -1);
-  EXPECT_THAT(Idle(UINT64_MAX), IsEmpty());
-  tree_.Delete(At(2000), "/c/2", -1);
-  EXPECT_THAT(Idle(2000 + 499, 500), IsEmpty());
-  EXPECT_THAT(Idle(2000 + 500, 500), ElementsAre("/c"));
+  tree_.Delete(At(0), "/c/1", -1);
+  EXPECT_THAT(Idle(UINT64_MAX, INT64_MAX, INT64_MAX), IsEmpty());
+  tree_.Delete(At(0), "/c/2", -1);
+  const int64_t emptied = zxid_;
+  EXPECT_THAT(Idle(0, emptied - 1), IsEmpty());
+  EXPECT_THAT(Idle(0, emptied), ElementsAre("/c"));
   tree_.Begin();
   Create("/c/3");
-  tree_.Delete(At(9000), "/c/3", -1);
+  tree_.Delete(At(0), "/c/3", -1);
   tree_.Rollback();
-  EXPECT_THAT(Idle(2000 + 500, 500), ElementsAre("/c"));  // idle since then, as before
+  EXPECT_THAT(Idle(0, emptied), ElementsAre("/c"));  // idle since then, as before
+  EXPECT_EQ(tree_.Aging().last_emptied, Zxid(emptied));
 }
 
-TEST_F(DeleteTreeTest, IdleNodesComeInTheOrderInWhichTheyFellDue) {
+TEST_F(DeleteTreeTest, AnUnusedContainerAgesFromItsLastWrite) {
+  CreateContainer("/c");
+  EXPECT_THAT(Idle(0, 0, zxid_), ElementsAre("/c"));
+  ASSERT_EQ(tree_.SetData(At(0), "/c", "y", -1, nullptr), Error::kOk);
+  EXPECT_THAT(Idle(0, 0, zxid_ - 1), IsEmpty());
+  const std::vector<IdleNode> due = tree_.FindIdle({.unused = Zxid(zxid_)}, 9);
+  ASSERT_EQ(due.size(), 1u);
+  tree_.Begin();
+  Create("/c/1");
+  tree_.Delete(At(0), "/c/1", -1);
+  EXPECT_EQ(tree_.RemoveIdle(At(0), due[0]), Error::kBadArguments);  // it was used after the leader saw it
+  tree_.Rollback();
+  EXPECT_EQ(tree_.RemoveIdle(At(0), due[0]), Error::kOk);
+}
+
+TEST_F(DeleteTreeTest, KindsOfIdleNodesTakeTurnsEachInTheOrderInWhichTheyFellDue) {
   CreateTtl("/b", 9, 0);
   CreateTtl("/a", 3, 0);
+  CreateContainer("/unused");
   CreateContainer("/c");
   Create("/c/1");
-  tree_.Delete(At(4000), "/c/1", -1);
-  EXPECT_THAT(Idle(20000, 1000), ElementsAre("/a", "/c", "/b"));
-  EXPECT_THAT(Idle(20000, 6000), ElementsAre("/a", "/b", "/c"));
-  EXPECT_THAT(Idle(20000, 1000, 2), ElementsAre("/a", "/c"));
+  tree_.Delete(At(0), "/c/1", -1);
+  EXPECT_THAT(Idle(20000, zxid_, zxid_), ElementsAre("/a", "/c", "/unused", "/b"));
+  EXPECT_THAT(Idle(20000, zxid_, zxid_, 2), ElementsAre("/a", "/c"));
 }
 
 TEST_F(DeleteTreeTest, RemoveIdleTakesOnlyTheNodeThatWasSeen) {
@@ -243,13 +261,15 @@ TEST_F(DeleteTreeTest, IdleNodesSurviveASnapshot) {
   CreateContainer("/c");
   Create("/c/1");
   tree_.Delete(At(70000), "/c/1", -1);
+  const Zxid emptied(zxid_);
   CreateContainer("/unused");
   Records records = AllRecords(tree_);
   std::unique_ptr<DataTree> loaded = Load(records);
   std::vector<std::string> idle;
-  for (const IdleNode& node : loaded->FindIdle(6000, 1000, 10)) idle.push_back(node.path);
-  EXPECT_THAT(idle, ElementsAre("/c", "/t"));  // the container counts from 0
-  EXPECT_THAT(loaded->FindIdle(5999, 6000, 10), IsEmpty());
+  for (const IdleNode& node : loaded->FindIdle({6000, emptied, emptied + 1}, 10)) idle.push_back(node.path);
+  EXPECT_THAT(idle, ElementsAre("/t", "/c", "/unused"));
+  EXPECT_THAT(loaded->FindIdle({5999, Zxid(emptied.value() - 1), emptied}, 10), IsEmpty());
+  EXPECT_EQ(loaded->Aging().ttl_znodes, 1u);
   EXPECT_EQ(loaded->digest(), tree_.digest());
 }
 

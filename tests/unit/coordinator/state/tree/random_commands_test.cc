@@ -200,7 +200,8 @@ class RandomCommands : public testing::TestWithParam<int> {
   }
   Error RemoveIdle(const When& when) {
     IdleNode idle{SomePath(), Zxid(static_cast<int64_t>(Pick(9))), Zxid(0)};
-    std::vector<IdleNode> found = tree_->FindIdle(clock_us_ + Pick(3) * 10000, 5000, 1 + Pick(3));
+    std::vector<IdleNode> found =
+        tree_->FindIdle({clock_us_ + Pick(3) * 10000, when.zxid, Zxid(when.zxid.value() / 2)}, 1 + Pick(3));
     if (!found.empty()) {
       idle = found[Pick(found.size())];
       if (Pick(5) == 0) idle.mzxid = idle.mzxid + 1;
@@ -275,8 +276,11 @@ class RandomCommands : public testing::TestWithParam<int> {
     TreeDump dump = Dump(*tree_);
     EXPECT_TRUE(dump == expected);
     std::vector<std::string> idle;
-    for (const IdleNode& node : tree_->FindIdle(clock_us_, 3000, SIZE_MAX)) idle.push_back(node.path);
-    EXPECT_EQ(idle, model_.FindIdle(clock_us_, 3000));
+    const IdleBounds bounds{clock_us_, Zxid(INT64_MAX), Zxid(INT64_MAX)};
+    for (const IdleNode& node : tree_->FindIdle(bounds, SIZE_MAX)) idle.push_back(node.path);
+    EXPECT_EQ(idle, model_.FindIdle(bounds));
+    const auto has_ttl = [](const auto& entry) { return entry.second.kind == TreeModel::Kind::kTtl; };
+    EXPECT_EQ(tree_->Aging().ttl_znodes, static_cast<size_t>(std::ranges::count_if(model_.nodes, has_ttl)));
     for (const auto& [path, node] : expected.nodes) {
       uint64_t count = 0;
       EXPECT_EQ(tree_->CountDescendants(kServer, path, &count), Error::kOk);
@@ -474,7 +478,6 @@ TEST_P(RandomCommands, LoadedTreeGoesOnTheSame) {
   acls->set_next_id(acls_->next_id());
   tree_ = Load(records, acls.get());
   acls_ = std::move(acls);
-  for (auto& [path, node] : model_.nodes) node.childless_since = 0;  // not in a snapshot (8.5)
   CheckAgainstModel();
   for (int i = 0; i < 200 && !HasFailure(); ++i) {
     Command();

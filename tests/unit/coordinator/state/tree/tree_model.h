@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -45,7 +46,6 @@ class TreeModel {
     Kind kind = Kind::kPlain;
     uint64_t ttl_ms = 0;
     uint64_t renewed_us = 0;
-    uint64_t childless_since = 0;
   };
   using Nodes = std::map<std::string, Node>;
 
@@ -121,7 +121,6 @@ class TreeModel {
     nodes.erase(path);
     Node& parent = nodes[Parent(path)];
     parent.stat.pzxid = std::max(parent.stat.pzxid, when.zxid);
-    parent.childless_since = when.clock_us;
     events.push_back("deleted " + path);
   }
   Error Delete(const When& when, const std::string& path, int32_t version) {
@@ -206,24 +205,29 @@ class TreeModel {
     const Node& node = nodes[idle.path];
     if (node.stat.czxid != idle.czxid || node.stat.mzxid != idle.mzxid) return Error::kBadVersion;
     if (!Children(idle.path).empty()) return Error::kNotEmpty;
-    bool over = (node.kind == Kind::kContainer && node.creates > 0) ||
+    bool over = (node.kind == Kind::kContainer && idle.unused == (node.creates == 0)) ||
                 (node.kind == Kind::kTtl && node.renewed_us + node.ttl_ms * 1000 <= when.clock_us);
     if (!over) return Error::kBadArguments;
     Remove(when, idle.path);
     return Error::kOk;
   }
-  std::vector<std::string> FindIdle(uint64_t clock_us, uint64_t container_idle_us) const {
-    std::vector<std::tuple<uint64_t, Zxid, std::string>> due;
+  std::vector<std::string> FindIdle(const IdleBounds& bounds) const {
+    std::set<std::tuple<uint64_t, Zxid, std::string>> ttl, emptied, unused;
     for (const auto& [path, node] : nodes) {
       if (!Children(path).empty()) continue;
-      uint64_t at = UINT64_MAX;
-      if (node.kind == Kind::kTtl) at = node.renewed_us + node.ttl_ms * 1000;
-      if (node.kind == Kind::kContainer && node.creates > 0) at = node.childless_since + container_idle_us;
-      if (at <= clock_us) due.emplace_back(at, node.stat.czxid, path);
+      const Stat& stat = node.stat;
+      const uint64_t over_us = node.renewed_us + node.ttl_ms * 1000;
+      if (node.kind == Kind::kTtl && over_us <= bounds.log_clock_us) ttl.emplace(over_us, stat.czxid, path);
+      if (node.kind != Kind::kContainer) continue;
+      if (node.creates > 0 && stat.pzxid <= bounds.emptied) emptied.emplace(stat.pzxid.value(), stat.czxid, path);
+      if (node.creates == 0 && stat.mzxid <= bounds.unused) unused.emplace(stat.mzxid.value(), stat.czxid, path);
     }
-    std::sort(due.begin(), due.end());
     std::vector<std::string> paths;
-    for (const auto& entry : due) paths.push_back(std::get<2>(entry));
+    while (!ttl.empty() || !emptied.empty() || !unused.empty()) {
+      for (auto* due : {&ttl, &emptied, &unused}) {
+        if (!due->empty()) paths.push_back(std::get<2>(due->extract(due->begin()).value()));
+      }
+    }
     return paths;
   }
 

@@ -1,6 +1,9 @@
 // What the leader does of its own accord: idle nodes, closing sessions, settings; and quota warnings.
 #include "coordinator/server/service/leader/leader_duties.h"
 
+#include <algorithm>
+#include <map>
+
 #include "tests/unit/coordinator/server/service/watch_fakes.h"
 
 namespace synod::service::testing {
@@ -49,7 +52,9 @@ TEST(IdleNodes, AreRemovedByALoggedCommandOfTheLeader) {
   w.loop.Advance(absl::Seconds(70));
   EXPECT_THAT(w.node.submitted, IsEmpty());
   w.Lead();
-  w.loop.Advance(absl::Milliseconds(200));
+  w.loop.Advance(absl::Seconds(59));  // no leader has logged its age
+  EXPECT_THAT(SubmittedOf<RemoveIdleOp>(w), IsEmpty());
+  w.loop.Advance(absl::Seconds(2));
   std::vector<RemoveIdleOp> removals = SubmittedOf<RemoveIdleOp>(w);
   ASSERT_THAT(removals, SizeIs(1));  // once while it is under way
   EXPECT_EQ(removals[0].path, "/c");
@@ -135,6 +140,63 @@ TEST(IdleNodes, WaitWhileTheQueueIsFull) {
   w.service.OnQueueDrained();
   w.loop.Advance(absl::Seconds(2));
   EXPECT_THAT(SubmittedOf<RemoveIdleOp>(w), SizeIs(1));
+}
+
+// L5: a TTL runs while its znode has children, so the clock is logged then too.
+TEST(IdleNodes, TheClockIsLoggedOnlyWhileAZnodeAgesAndNobodyWrites) {
+  World w;
+  w.Lead();
+  w.ApplyOther(Container("/unused"));
+  w.loop.Advance(absl::Seconds(10));
+  EXPECT_THAT(w.node.submitted, IsEmpty());
+  w.ApplyOther(WithTtl("/t", 60'000));
+  w.ApplyOther(Create("/t/child"));
+  for (int second = 0; second < 5; ++second) {
+    w.loop.Advance(absl::Seconds(1));
+    w.ApplyOther(Set("/unused", "busy"));
+  }
+  EXPECT_THAT(w.node.submitted, IsEmpty());
+  w.loop.Advance(absl::Seconds(5));
+  EXPECT_THAT(SubmittedOf<statemachine::SyncOp>(w), SizeIs(2));
+  for (const statemachine::Command& command : w.node.Submitted()) EXPECT_EQ(command.version, 1u);  // L6
+}
+
+// L6: beside an older release these removals are refused, however often they are proposed.
+TEST(IdleNodes, UnusedContainersNeedANewVersionAndHoldUpNoOtherRemoval) {
+  ServiceConfig config = TestConfig();
+  config.container_unused = absl::Seconds(1);
+  config.removals_per_minute = 1'000'000;
+  World w(config);
+  w.Lead();
+  for (int i = 0; i < 1200; ++i) w.ApplyOther(Container(absl::StrCat("/c", i)));
+  w.ApplyOther(WithTtl("/t", 4'000));
+  w.loop.Advance(absl::Seconds(5));
+  std::map<uint32_t, size_t> by_version;
+  for (const statemachine::Command& command : w.node.Submitted())
+    by_version[command.version] += std::holds_alternative<RemoveIdleOp>(command.operation) ? 1 : 0;
+  EXPECT_EQ(by_version[1], 1u);
+  EXPECT_GT(by_version[statemachine::kUnusedContainerVersion], 0u);
+  for (int step = 0; step < 10; ++step) {
+    w.ApplyAll();
+    w.loop.Advance(absl::Seconds(1));
+  }
+  EXPECT_FALSE(w.machine.tree().HasUserZnodes());
+}
+
+// L5: a container becomes idle in every second, and a new leader takes over in every tenth.
+TEST(ContainerAgesTest, FewMarksDeleteNothingEarlyAndLittleLate) {
+  constexpr int64_t kIntervalSeconds = 1000;
+  ContainerAges ages{absl::Seconds(kIntervalSeconds)};
+  for (int64_t second = 1; second < 5 * kIntervalSeconds; ++second) {
+    const auto clock_us = static_cast<uint64_t>(second * 1'000'000);
+    ages.Observe(Zxid(second), clock_us);
+    if (second % 10 == 0) ages.Load(ages.Encode());
+    const int64_t due = std::max<int64_t>(second - kIntervalSeconds, 0);
+    ASSERT_LE(ages.DueThrough(clock_us), Zxid(due));
+    ASSERT_GE(ages.DueThrough(clock_us), Zxid(due - kIntervalSeconds / 25));
+  }
+  ages.Load("5:100 4:200 nonsense");
+  EXPECT_EQ(ages.Encode(), "5:100");
 }
 
 // ---- closing sessions ----
