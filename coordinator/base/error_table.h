@@ -34,7 +34,8 @@
   ROW(RefusedDisk,             REFUSED_DISK,               RESOURCE_EXHAUSTED,  kSystemError) \
   ROW(NoWatcher,               NO_WATCHER,                 NOT_FOUND,           kNoWatcher) \
   ROW(AuthFailed,              AUTH_FAILED,                UNAUTHENTICATED,     kAuthFailed) \
-  ROW(ReplyLost,               REPLY_LOST,                 FAILED_PRECONDITION, kSystemError)
+  ROW(ReplyLost,               REPLY_LOST,                 FAILED_PRECONDITION, kSystemError) \
+  ROW(LimitExceeded,           LIMIT_EXCEEDED,             RESOURCE_EXHAUSTED,  kSystemError)
 
 // Failures of the server before an operation has an outcome (service::ErrorCode).
 #define SYNOD_SERVER_ERRORS(ROW) \

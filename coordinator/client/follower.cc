@@ -31,6 +31,7 @@ std::string Follower::Request() const {
   request.set_path(servers_.chroot.Add(options_.path));
   request.set_recursive(options_.recursive);
   request.set_with_data(options_.with_data);
+  request.set_resumed(accepted_);
   for (const std::string& path : options_.except) request.add_except(servers_.chroot.Add(path));
   request.set_progress_ms(static_cast<uint32_t>(absl::ToInt64Milliseconds(options_.progress)));
   for (const Credential& credential : options_.credentials) FillCredential(credential, request.add_credentials());
@@ -160,6 +161,7 @@ void Follower::OnResponse(uint64_t attempt, v1::WatchResponse& response, absl::D
     const Cursor stands{response.cursor().zxid(), response.cursor().ordinal()};
     cursor_ = cursor_.has_value() ? std::max(*cursor_, stands) : stands;
   }
+  accepted_ = true;
   refused_.reset();
   rounds_refused_ = 0;
   if (!std::exchange(first_response_, false) || !events.empty()) {

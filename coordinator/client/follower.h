@@ -80,6 +80,7 @@ class Follower {
   Backoff backoff_;
 
   std::optional<Cursor> cursor_;
+  bool accepted_ = false;  // by any server so far
   std::optional<FollowState> state_;
   std::optional<Cursor> refused_;  // since a server served: the oldest on offer where the cursor was too old
 

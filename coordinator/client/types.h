@@ -67,7 +67,9 @@ enum class ErrorCode : int {
   kNoWatcher = 17,
   kAuthFailed = 18,  // a credential was refused
   kReplyLost = 19,   // was done; its reply was confirmed earlier
-  kNoQuorum = 100,   // the server asked knows no leader that a majority confirms
+  // The client has as many watches or ephemeral znodes as its limit allows.
+  kLimitExceeded = 20,
+  kNoQuorum = 100,  // the server asked knows no leader that a majority confirms
   kOverloaded = 101,
   kMalformed = 102,
   kInternal = 103,

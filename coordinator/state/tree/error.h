@@ -27,6 +27,8 @@ enum class Error : uint8_t {
   kNoWatcher = 17,
   kAuthFailed = 18,
   kReplyLost = 19,  // the number was applied earlier, but its reply was confirmed or cleared since: was done
+  // The tenant has as many watches or ephemeral znodes as its limit allows (L15). Stored only from version 6 on.
+  kLimitExceeded = 20,
 };
 
 // "NoNode" and so on, for people and for metrics.

@@ -48,7 +48,7 @@ class AuthFailedError(SynodError):
 
 
 class QuotaExceededError(SynodError):
-    """the write exceeds a hard quota"""
+    """the request exceeds a hard quota, or this client's limit of watches or ephemeral znodes"""
 
 
 class UnimplementedError(SynodError):
@@ -101,6 +101,7 @@ _BY_CODE: dict[int, type[SynodError]] = {
     pb.NO_AUTH: NoAuthError, pb.SESSION_EXPIRED: SessionExpiredError, pb.QUOTA_EXCEEDED: QuotaExceededError,
     pb.UNIMPLEMENTED: UnimplementedError, pb.TOO_LARGE: TooLargeError, pb.REFUSED_MEMORY: OutOfSpaceError,
     pb.REFUSED_DISK: OutOfSpaceError, pb.AUTH_FAILED: AuthFailedError, pb.NO_QUORUM: ConnectionLoss,
+    pb.LIMIT_EXCEEDED: QuotaExceededError,
 }
 
 

@@ -144,6 +144,7 @@ class AsyncWatch:
             cursor = Cursor(response.cursor.zxid, response.cursor.ordinal)
             if cursor > self._received:
                 self._rotation.succeeded()
+            self._request.resumed = True
             self._events.extend(response.events)
             self._received = max(self._received, cursor)
             self.failure, self._refusals, self._warn_at = None, 0, math.inf

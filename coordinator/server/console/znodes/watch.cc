@@ -61,6 +61,8 @@ WatchError ErrorOf(WatchEnd end) {
       return {401, "AuthFailed", "the credentials were rejected"};
     case WatchEnd::kOverloaded:
       return {503, "Overloaded", "this server has reached its limit of Watch streams; try another server"};
+    case WatchEnd::kLimitExceeded:
+      return {429, "LimitExceeded", "you have reached your limit of watches on this server; close some pages"};
     case WatchEnd::kNoQuorum:
       return {503, "NoQuorum", "this server has no quorum; resume from the last cursor later or on another server"};
     case WatchEnd::kResume:

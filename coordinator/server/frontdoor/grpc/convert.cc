@@ -68,6 +68,7 @@ service::WatchStreamRequest FromProto(v1::WatchRequest* in, std::string address)
   request.recursive = in->recursive();
   if (in->has_after()) request.after = service::Cursor{Zxid(in->after().zxid()), in->after().ordinal()};
   request.with_data = in->with_data();
+  request.resumed = in->resumed();
   request.credentials = FromProto(in->mutable_credentials());
   request.address = std::move(address);
   if (in->progress_ms() != 0) request.progress = absl::Milliseconds(in->progress_ms());

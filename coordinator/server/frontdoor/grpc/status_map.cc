@@ -80,7 +80,10 @@ grpc::Status ToStatus(service::WatchEnd reason) {
       return {grpc::StatusCode::UNAUTHENTICATED, "a credential was rejected"};
     case service::WatchEnd::kOverloaded:
       return {grpc::StatusCode::RESOURCE_EXHAUSTED,
-              "this server has reached its limit of Watch streams; try another server"};
+              "this server is short of Watch streams or of memory for watches; close some or try another server"};
+    case service::WatchEnd::kLimitExceeded:
+      return {grpc::StatusCode::RESOURCE_EXHAUSTED,
+              "this client has reached its limit of watches on this server; close some or have the limit raised"};
     case service::WatchEnd::kNoQuorum:
       return {grpc::StatusCode::UNAVAILABLE,
               "this server has no quorum or serves no clients (see `synod ensemble status`); resume from the last "

@@ -29,6 +29,7 @@ struct WatchStreamRequest {
   absl::Duration progress = absl::Seconds(2);  // a mark at least this often
   // Recursive only: paths below `path`, at most kWatchExceptMax. What happens at or below them is not told.
   std::vector<std::string> except;
+  bool resumed = false;  // a server has accepted it before (L14)
 };
 
 struct WatchStreamEvent {
@@ -43,7 +44,16 @@ struct WatchStreamEvent {
 };
 
 // Why a stream ends; the gRPC status it becomes stands in coordination.proto.
-enum class WatchEnd : uint8_t { kEventsLost, kBadArguments, kAuthFailed, kOverloaded, kNoQuorum, kResume, kShutdown };
+enum class WatchEnd : uint8_t {
+  kEventsLost,
+  kBadArguments,
+  kAuthFailed,
+  kOverloaded,
+  kNoQuorum,
+  kResume,
+  kShutdown,
+  kLimitExceeded
+};
 
 // Implemented by the door. Called on the loop, also from inside OpenWatch; it does not call the service back from
 // inside a callback. Must live until OnEnd, or until CloseWatch was called.

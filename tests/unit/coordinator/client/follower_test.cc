@@ -124,6 +124,18 @@ TEST_F(FollowerTest, TheFirstResponseSaysFromWhereOnNothingIsMissed) {  // W3
   EXPECT_EQ(Start(), "10-all");
 }
 
+TEST_F(FollowerTest, ClaimsToResumeOnlyWhatAServerHasAccepted) {  // L15
+  Make(Cursor{5, 2});
+  Start();
+  End(absl::ResourceExhaustedError("at the limit"));
+  Start();
+  EXPECT_FALSE(request_.resumed());
+  Respond({}, Cursor{10});
+  End(absl::UnavailableError("cut"));
+  Start();
+  EXPECT_TRUE(request_.resumed());
+}
+
 TEST_F(FollowerTest, GoesOnFromTheLastEventAcrossServersAndDropsRepetitions) {  // W3
   Make(Cursor{5, 2}, 3);
   EXPECT_EQ(Start(), "5-2");

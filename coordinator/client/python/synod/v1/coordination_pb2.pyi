@@ -158,6 +158,9 @@ class _ErrorCodeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     REPLY_LOST: _ErrorCode.ValueType  # 19
     """was done; its reply was confirmed earlier"""
 
+    LIMIT_EXCEEDED: _ErrorCode.ValueType  # 20
+    """the client has as many watches or ephemeral znodes as its limit allows"""
+
     NO_QUORUM: _ErrorCode.ValueType  # 100
     """Not outcomes of an operation, but of the way to it:
     this server knows no leader that a majority confirms
@@ -196,6 +199,9 @@ NO_WATCHER: ErrorCode.ValueType  # 17
 AUTH_FAILED: ErrorCode.ValueType  # 18
 REPLY_LOST: ErrorCode.ValueType  # 19
 """was done; its reply was confirmed earlier"""
+
+LIMIT_EXCEEDED: ErrorCode.ValueType  # 20
+"""the client has as many watches or ephemeral znodes as its limit allows"""
 
 NO_QUORUM: ErrorCode.ValueType  # 100
 """Not outcomes of an operation, but of the way to it:
@@ -1625,6 +1631,7 @@ class WatchRequest(google.protobuf.message.Message):
     CREDENTIALS_FIELD_NUMBER: builtins.int
     PROGRESS_MS_FIELD_NUMBER: builtins.int
     EXCEPT_FIELD_NUMBER: builtins.int
+    RESUMED_FIELD_NUMBER: builtins.int
     path: typing.Text
     """need not exist"""
 
@@ -1641,6 +1648,9 @@ class WatchRequest(google.protobuf.message.Message):
     progress_ms: builtins.int
     """a mark at least this often while nothing happens; 0: 2,000"""
 
+    resumed: builtins.bool
+    """A server has accepted this watch before. Limits do not refuse it, so a failover takes no watch away."""
+
     def __init__(self,
         *,
         path: typing.Text = ...,
@@ -1649,9 +1659,10 @@ class WatchRequest(google.protobuf.message.Message):
         with_data: builtins.bool = ...,
         credentials: typing.Optional[typing.Iterable[global___Credential]] = ...,
         progress_ms: builtins.int = ...,
+        resumed: builtins.bool = ...,
         ) -> None: ...
     def HasField(self, field_name: typing_extensions.Literal["after",b"after"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing_extensions.Literal["after",b"after","credentials",b"credentials","except",b"except","path",b"path","progress_ms",b"progress_ms","recursive",b"recursive","with_data",b"with_data"]) -> None: ...
+    def ClearField(self, field_name: typing_extensions.Literal["after",b"after","credentials",b"credentials","except",b"except","path",b"path","progress_ms",b"progress_ms","recursive",b"recursive","resumed",b"resumed","with_data",b"with_data"]) -> None: ...
 global___WatchRequest = WatchRequest
 
 class WatchStreamEvent(google.protobuf.message.Message):

@@ -27,6 +27,7 @@ TEST(Protocol, ErrorsHaveZooKeepersNumbers) {
       {tree::Error::kNoWatcher, -121},
       {tree::Error::kAuthFailed, -115},
       {tree::Error::kReplyLost, -1},
+      {tree::Error::kLimitExceeded, -1},
   };
   for (const auto& [error, number] : kNumbers) {
     EXPECT_EQ(static_cast<int>(ToNumber(error)), number) << tree::ErrorName(error);
