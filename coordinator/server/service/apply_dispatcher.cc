@@ -26,6 +26,10 @@ void ApplyDispatcher::DeliverOutcome(const statemachine::Command& command, const
     if (connection == nullptr) return;
     const ReplicatedSession& session = connection->session().replicated();
     if (session.generation != command.generation) return;
+    if (outcome.error == tree::Error::kLimitExceeded && !outcome.repeated) {
+      if (const Tenant* tenant = connection->tenancy().OnEphemeralRefused())
+        SLOG_WARN_LIMITED("refused a write: {}", LimitReached(*tenant, access::Resource::kEphemerals));
+    }
     deps_.pipeline.OnWriteApplied(*connection, command, outcome);
     if (session.ended()) deps_.lifecycle.Close(*connection, CloseReason::kSessionClosed);
   } else if (!deps_.leader.IsOwn(command.origin)) {

@@ -7,10 +7,19 @@
 #include "coordinator/base/log.h"
 #include "coordinator/server/service/system_znodes.h"
 #include "coordinator/state/statemachine/command_codec.h"
+#include "coordinator/state/statemachine/ephemeral_counts.h"
 #include "coordinator/state/statemachine/external_acls.h"
 #include "coordinator/state/statemachine/limits.h"
 
 namespace synod::service {
+namespace {
+
+bool MayCreateEphemeral(const Operation& operation) {
+  if (const auto* create = std::get_if<CreateOp>(&operation)) return statemachine::IsEphemeral(create->mode);
+  return std::holds_alternative<MultiOp>(operation) || std::holds_alternative<TxnOp>(operation);
+}
+
+}  // namespace
 
 std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, const access::IdentitySet& caller,
                                                   Limit* limit) const {
@@ -22,7 +31,7 @@ std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, co
 }
 
 std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation,
-                                           Limit* limit) {
+                                           bool exempt, Limit* limit) {
   const ReplicatedSession* replicated = session.if_replicated();
   SYNOD_CHECK(replicated != nullptr);
   command_.session = session.id;
@@ -30,6 +39,7 @@ std::string WriteEncoder::EncodeForSession(const ActiveSession& session, Sequenc
   command_.sequence = sequence;
   command_.confirmed_below = replicated->unconfirmed.confirmed_below();
   command_.identities.clear();  // the state machine has the session's identities
+  if (exempt && MayCreateEphemeral(operation)) command_.identities.push_back(statemachine::ExemptMark());  // L15
   command_.max_data_bytes = deps_.config.max_data_bytes;
   command_.origin = {};
   // The session may have ended already; then the command fails whatever its version.

@@ -25,7 +25,9 @@ class WriteEncoder {
   std::optional<tree::Error> Validate(const Operation& operation, const access::IdentitySet& caller,
                                       Limit* limit) const;
   // An invalid write is encoded as its refusal, because it still uses up its sequence number (S2).
-  std::string EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation, Limit* limit);
+  // `exempt`: as Tenancy::exempt.
+  std::string EncodeForSession(const ActiveSession& session, Sequence sequence, Operation&& operation, bool exempt,
+                               Limit* limit);
   // Requires a valid write.
   std::string EncodeForCall(const statemachine::Origin& origin, const access::IdentitySet& identities,
                             Operation&& operation, Limit* limit);

@@ -310,6 +310,8 @@ void FillReply(const statemachine::Outcome& outcome, Reply* reply) {
   reply->zxid = outcome.zxid;
   reply->error = ToErrorCode(outcome.error);
   if (outcome.error == Error::kReplyLost) reply->effect = Effect::kMayHaveBeenDone;
+  if (outcome.error == Error::kLimitExceeded)
+    reply->message = "this client has reached its limit of ephemeral znodes; delete some or have the limit raised";
   reply->result = outcome.result;
   reply->results = outcome.results;
   reply->succeeded = outcome.succeeded;

@@ -83,6 +83,7 @@ absl::Status Applier::Apply(const interfaces::BatchTimes& times, std::string_vie
 }
 
 void Applier::Finish() {
+  state_->ephemeral_counts.Update(*state_);
   state_->tree->TakeEvents(&events_);
   // Before the observer is told, so that the window holds all that a watch stream may be told of.
   if (!events_.empty()) state_->window.Append(events_, state_->acls);

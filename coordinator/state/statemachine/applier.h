@@ -57,6 +57,8 @@ class Applier {
   // Counts the deleted znodes against the limits of the command.
   void RecordTreeDelete(const tree::DataTree::TreeDeleted& gone, OpResult* result);
   tree::Error SetData(const std::string& path, const NodeData& data, int32_t version, OpResult* result);
+  // Whether the create would add an ephemeral znode beyond a limit of the session's tenants.
+  bool ExceedsEphemeralLimit(const CreateOp& op);
   // The ACL to store; nullopt: kInvalidAcl.
   std::optional<AclId> Intern(const WantedAcl& wanted);
   void ApplySingle(const auto& op);

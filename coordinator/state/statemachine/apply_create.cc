@@ -19,6 +19,15 @@ Error JudgeArguments(const CreateOp& op, bool extended_types, bool has_session) 
 
 }  // namespace
 
+// L15. An older release stores the limits without enforcing them, so they count only from a version that it lacks.
+bool Applier::ExceedsEphemeralLimit(const CreateOp& op) {
+  if (!IsEphemeral(op.mode) || state_->counters.version < kEphemeralLimitVersion) return false;
+  state_->ephemeral_counts.Update(*state_);  // for the earlier operations of a multi
+  const bool exempt = !command_.identities.empty() && command_.identities.front() == ExemptMark();
+  return state_->ephemeral_counts.AtLimit(*identities_, exempt) &&
+         (IsSequential(op.mode) || !state_->tree->Has(op.path));
+}
+
 // Protocol sheet 11.1; create-or-set and create-if-absent are ours.
 Error Applier::Apply(const CreateOp& op, OpResult* result) {
   Error error = JudgeArguments(op, state_->settings().extended_types, command_.session != SessionId(0));
@@ -37,6 +46,7 @@ Error Applier::Apply(const CreateOp& op, OpResult* result) {
     if (error == Error::kOk) result->path = op.path;
     return error;
   }
+  if (ExceedsEphemeralLimit(op)) return Error::kLimitExceeded;
   tree::CreateArgs args;
   args.path = op.path;
   if (op.data) args.data = *op.data;

@@ -79,6 +79,7 @@ void Applier::ApplyAttachSession(const AttachSessionOp& op) {
   state_->sessions.SetOwner(
       session, {session->generation() + 1, op.connection, op.timeout_ms, op.disconnect_grace_ms, Hold(op.identities)});
   state_->identities.Release(before);
+  state_->ephemeral_counts.OnIdentitiesChanged(session->id());
   if (op.clear_replies) state_->sessions.ClearReplies(session);
   Grant(*session);
   if (observer_ != nullptr) observer_->OnSessionGranted(outcome_.grant, op.connection);
@@ -101,6 +102,7 @@ void Applier::ApplyAuthenticate(const AuthenticateOp& op) {
   IdentitySetId before = session->identities();
   state_->sessions.SetIdentities(session, Hold(all));
   state_->identities.Release(before);
+  state_->ephemeral_counts.OnIdentitiesChanged(session->id());
 }
 
 void Applier::ApplyCloseSession() {

@@ -458,7 +458,8 @@ struct Command {
   Sequence sequence;
   // S3: all replies with a smaller number were received.
   Sequence confirmed_below;
-  // Without session: whom the caller proved to be. With one: empty, the session's own hold.
+  // Without session: whom the caller proved to be. With one, the session's own hold, and this is empty or the
+  // ExemptMark (ephemeral_counts.h).
   access::IdentitySet identities;
   // Largest data the operation may carry, bytes; part of the command so that all servers judge alike.
   uint32_t max_data_bytes = 1048575;

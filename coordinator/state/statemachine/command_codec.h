@@ -25,6 +25,10 @@ inline constexpr uint32_t kExternalAclVersion = 4;
 inline constexpr uint32_t kMigrationVersion = 5;
 // Version 6 adds ClickHouse Keeper's CheckNotExists, CheckStat, TryRemove and RemoveRecursive.
 inline constexpr uint32_t kKeeperVersion = 6;
+// It also enforces the tenants' limits on ephemeral znodes.
+inline constexpr uint32_t kEphemeralLimitVersion = 6;
+// A RemoveIdleOp of this version names a container that never had a child, which older versions refuse to delete.
+inline constexpr uint32_t kUnusedContainerVersion = 6;
 
 // Limits of a command, part of state-machine version 1: judged alike on every server, they keep a turn of the loop
 // short (L3). Beyond them: kTooLarge, under the command's number.

@@ -165,6 +165,7 @@ absl::Status State::FinishLoading(const interfaces::SnapshotMeta& meta, uint32_t
     return absl::DataLossError(absl::StrCat("snapshot: the digest of its contents is ", absl::Hex(digest()),
                                             ", but the metadata record says ", absl::Hex(meta.digest)));
   }
+  ephemeral_counts.Update(*this);
   return absl::OkStatus();
 }
 

@@ -16,6 +16,7 @@
 #include "coordinator/base/ids.h"
 #include "coordinator/raft/interfaces/snapshot_store.h"
 #include "coordinator/state/sessions/session_table.h"
+#include "coordinator/state/statemachine/ephemeral_counts.h"
 #include "coordinator/state/statemachine/event_window.h"
 #include "coordinator/state/statemachine/settings.h"
 #include "coordinator/state/statemachine/snapshot_codec.h"
@@ -47,6 +48,7 @@ struct State {
   sessions::SessionTable sessions;
   Counters counters;  // without the tables' next ids, which are theirs
   EventWindow window;
+  EphemeralCounts ephemeral_counts;  // derived from the rest
 
   void SetSetting(const std::string& name, const std::string& value);
   // As they came, those that this code does not know too.

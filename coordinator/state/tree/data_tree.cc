@@ -124,6 +124,7 @@ uint64_t DataTree::ComputeDigest() const {
 }
 
 size_t DataTree::node_count() const { return impl_->table.size(); }
+void DataTree::ReportEphemeralChanges(std::vector<SessionId>* owners) { impl_->table.ReportEphemeralChanges(owners); }
 size_t DataTree::ephemeral_count() const { return impl_->table.ephemerals().size(); }
 size_t DataTree::data_bytes() const { return impl_->writer.data_bytes(); }
 size_t DataTree::memory_bytes() const {

@@ -21,6 +21,7 @@ void EphemeralIndex::Add(SessionId owner, Handle handle) {
   SYNOD_CHECK(session->second.by_age.insert(handle).second);
   SYNOD_CHECK(session->second.by_path.insert(handle).second);
   ++size_;
+  NoteChange(owner);
 }
 
 void EphemeralIndex::Remove(SessionId owner, Handle handle) {
@@ -29,6 +30,7 @@ void EphemeralIndex::Remove(SessionId owner, Handle handle) {
               session->second.by_path.erase(handle) == 1);
   if (session->second.by_age.empty()) sessions_.erase(session);
   --size_;
+  NoteChange(owner);
 }
 
 Handle EphemeralIndex::Oldest(SessionId owner) const {

@@ -30,6 +30,8 @@ class EphemeralIndex {
   // In ascending order.
   std::vector<SessionId> Owners() const;
   size_t CountOf(SessionId owner) const;
+  // As DataTree::ReportEphemeralChanges.
+  void ReportChanges(std::vector<SessionId>* owners) { changed_ = owners; }
   size_t size() const { return size_; }
   // About: 6 bytes a node and order, and a map slot with two tree heads per session.
   size_t memory_bytes() const { return size_ * 12 + sessions_.capacity() * (sizeof(Session) + 9); }
@@ -51,7 +53,12 @@ class EphemeralIndex {
     absl::btree_set<Handle, ByPath> by_path;
   };
 
+  void NoteChange(SessionId owner) {
+    if (changed_ != nullptr && (changed_->empty() || changed_->back() != owner)) changed_->push_back(owner);
+  }
+
   const NodeStore& store_;
+  std::vector<SessionId>* changed_ = nullptr;
   absl::flat_hash_map<SessionId, Session> sessions_;  // its order is never shown
   size_t size_ = 0;
 };
