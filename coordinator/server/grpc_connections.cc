@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/access/schemes.h"
+#include "coordinator/server/service/shared_resource.h"
 
 namespace synod::server {
 namespace {
@@ -55,13 +56,22 @@ bool GrpcConnections::FewerThan(size_t limit, size_t others) {
   return !full();
 }
 
+size_t GrpcConnections::CountOf(const std::string& address) const {
+  const auto known = by_address_.find(address);
+  return known == by_address_.end() ? 0 : known->second.size();
+}
+
+// L14. The search for closed connections may lower the address's count too, so the second check counts again.
+bool GrpcConnections::ReserveHasRoom(const std::string& address, size_t others) {
+  const auto fits = [&] { return HasRoom(others + service::SharedResource::Headroom(sockets_max_, CountOf(address))); };
+  const size_t before = CountOf(address);
+  return fits() || (CountOf(address) < before && fits());
+}
+
 bool GrpcConnections::AddressHasRoom(const std::string& address, size_t others) {
   if (per_address_max_ == 0) return true;
   const size_t limit = per_address_max_ + streaming_(address);
-  auto count = [&] {
-    const auto known = by_address_.find(address);
-    return known == by_address_.end() ? 0 : known->second.size();
-  };
+  auto count = [&] { return CountOf(address); };
   if (count() < limit || FewerThan(sockets_max_ / 2, others)) return true;
   if (count() < limit) return true;  // FewerThan has forgotten closed ones
   // Too many to check at once. Each refusal has checked some in FewerThan, so closed ones are found in time.
@@ -87,6 +97,11 @@ absl::Status GrpcConnections::Admit(int socket, size_t others, bool secure, int6
     return refusal(absl::StrCat(
         "half of this server's ", sockets_max_, " client sockets are in use, and the address has ", per_address_max_,
         " or more channels without a stream; ", "reuse or close its channels, or raise maxClientCnxns"));
+  }
+  if (!ReserveHasRoom(address, others)) {
+    return refusal(absl::StrCat("it has ", CountOf(address), ", and the last of this server's ", sockets_max_,
+                                " client sockets are reserved for addresses with fewer; raise maxCnxns or the limit on "
+                                "open files"));
   }
   SetGrpcSocketOptions(socket);
   entries_[socket] = {InodeOfSocket(socket), {address, remote.port, secure, wall_ms}};

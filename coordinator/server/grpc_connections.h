@@ -52,6 +52,8 @@ class GrpcConnections {
     Client client;
   };
 
+  size_t CountOf(const std::string& address) const;
+  bool ReserveHasRoom(const std::string& address, size_t others);
   bool AddressHasRoom(const std::string& address, size_t others);
   void ForgetIfClosed(int socket);
 

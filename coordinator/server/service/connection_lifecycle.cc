@@ -1,6 +1,8 @@
 #include "coordinator/server/service/connection_lifecycle.h"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/log.h"
@@ -16,6 +18,11 @@ std::string DescribeConnection(const ClientConnection& connection) {
   }
   if (!connection.options().address.empty()) absl::StrAppend(&text, " from ", connection.options().address);
   return text;
+}
+
+std::string ShortOfConnections(const SharedResource& connections) {
+  return absl::StrCat("this server's ", connections.capacity(),
+                      " connections (maxCnxns) are in use or reserved for addresses with fewer; try another server");
 }
 
 // Each group has its own rate limit, so that a misbehaving client cannot hide the server's own trouble.
@@ -43,21 +50,63 @@ void LogClose(const ClientConnection& connection, CloseReason reason, std::strin
 }  // namespace
 
 ConnectionId ConnectionLifecycle::Open(Connection* client, const ConnectionOptions& options) {
-  if (!deps_.leader.running() || !HasRoom()) {
+  if (!deps_.leader.running() || !HasRoom(options.address)) {
     ++deps_.metrics.counters().connections_refused;
     return ConnectionId(0);
   }
   const ConnectionId id(SecureRandomNumber(deps_.host) >> (64 - watches::kWatcherIdBits) | 1);  // also a watcher id
-  deps_.connections.Add(id, client, options, deps_.host.clock->Monotonic());
+  deps_.connections.Add(id, client, options, deps_.resources, deps_.host.clock->Monotonic()).shares().connection.Set(1);
   ++deps_.metrics.counters().connections_opened;
   return id;
 }
 
-bool ConnectionLifecycle::HasRoom() const {
-  if (deps_.connections.size() < deps_.config.max_connections) return !deps_.flow.over_budget();
-  SLOG_WARN_LIMITED("refused a client connection: this server has reached its limit of {} connections",
-                    deps_.config.max_connections);
+// The client may be resuming a session, so it gets into the half of the reserve that serves any address.
+bool ConnectionLifecycle::HasRoom(std::string_view address) {
+  SharedResource& connections = deps_.resources.connections;
+  const SharedResource::Share share(connections, address);
+  if (connections.HasRoom(share, SharedResource::Claim::kSession, 1)) return !deps_.flow.over_budget();
+  connections.CountRefusal();
+  SLOG_WARN_LIMITED("refused a client connection from {}: {}", address, ShortOfConnections(connections));
   return false;
+}
+
+bool ConnectionLifecycle::AdmitSession(ClientConnection& connection, bool resumed) {
+  SharedResource& connections = deps_.resources.connections;
+  std::string refusal;
+  if (!resumed) {
+    const SharedResource::Share& share = connection.shares().connection;
+    if (const Tenant* tenant = connection.tenancy().Refuses(access::Resource::kConnections, 1)) {
+      refusal = LimitReached(*tenant, access::Resource::kConnections);
+    } else if (!connection.tenancy().exempt() && !connections.HasRoomFor(share)) {
+      connections.CountRefusal();
+      refusal = ShortOfConnections(connections);
+    }
+  }
+  if (refusal.empty()) {
+    connection.tenancy().SetHeld(access::Resource::kConnections, 1);
+    return true;
+  }
+  Close(connection, CloseReason::kOverloaded, refusal);
+  return false;
+}
+
+// Only a tenant that the connection joins now can refuse it, so a lowered limit closes nothing.
+bool ConnectionLifecycle::AdmitIdentities(ClientConnection& connection, const access::IdentitySet& identities) {
+  Tenancy& tenancy = connection.tenancy();
+  std::vector<const Tenant*> before;
+  for (const Tenancy::Share& share : tenancy.shares()) {
+    if (share.resource == access::Resource::kConnections) before.push_back(share.tenant);
+  }
+  tenancy.AddIdentities(identities);
+  if (connection.earlier().Covers(identities)) return true;
+  for (const Tenancy::Share& share : tenancy.shares()) {
+    if (share.resource != access::Resource::kConnections || share.account().used <= *share.account().limit) continue;
+    if (std::ranges::find(before, share.tenant) != before.end()) continue;
+    tenancy.RecordHit(share);
+    Close(connection, CloseReason::kOverloaded, LimitReached(*share.tenant, share.resource));
+    return false;
+  }
+  return true;
 }
 
 void ConnectionLifecycle::OnDisconnected(ConnectionId id, bool by_peer) {
@@ -109,13 +158,15 @@ void ConnectionLifecycle::CloseReadOnlySessions() {
 
 void ConnectionLifecycle::Release(ClientConnection& connection) {
   deps_.connections.Remove(connection);
+  connection.tenancy().Release();
   ActiveSession* session = connection.if_session();
-  if (session == nullptr) return;
+  if (session == nullptr) return connection.ReleaseShares();
   if (ReplicatedSession* replicated = session->if_replicated()) {
     deps_.liveness.Detach(session->id);
     replicated->liveness = nullptr;
   }
   deps_.watches.RemoveAll(connection);
+  connection.ReleaseShares();
   deps_.flow.Release(*session);
 }
 

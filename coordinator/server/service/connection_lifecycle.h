@@ -28,6 +28,7 @@ class ConnectionLifecycle {
     SessionWatches& watches;
     Auditor& auditor;
     const MigrationGate& migration;
+    ServerResources& resources;
   };
   explicit ConnectionLifecycle(const Dependencies& deps) : deps_(deps) {}
 
@@ -35,13 +36,19 @@ class ConnectionLifecycle {
   ConnectionId Open(Connection* client, const ConnectionOptions& options);
   void OnDisconnected(ConnectionId id, bool by_peer);
 
+  // These return false after closing the connection as one too many for this server or for a tenant (L14, L15).
+  // Call once the tenancy is bound. A session that is `resumed` was admitted before.
+  [[nodiscard]] bool AdmitSession(ClientConnection& connection, bool resumed);
+  // Adds identities to the tenancy. Call before their Authenticate is logged: a session that has them was admitted.
+  [[nodiscard]] bool AdmitIdentities(ClientConnection& connection, const access::IdentitySet& identities);
+
   // Tells the listener; an empty `message` stands for the name of the reason. Does nothing if already closed.
   void Close(ClientConnection& connection, CloseReason reason, std::string_view message = {});
   void CloseAll(CloseReason reason, std::string_view message = {});
   void CloseReadOnlySessions();
 
  private:
-  bool HasRoom() const;
+  bool HasRoom(std::string_view address);
   void Release(ClientConnection& connection);
 
   const Dependencies deps_;

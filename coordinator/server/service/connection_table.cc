@@ -12,8 +12,9 @@ bool IsIdleSession(const ClientConnection& connection) {
 }  // namespace
 
 ClientConnection& ConnectionTable::Add(ConnectionId id, Connection* client, const ConnectionOptions& options,
-                                       absl::Duration now) {
-  const auto [it, inserted] = open_.try_emplace(id, std::make_unique<ClientConnection>(id, client, options, now));
+                                       ServerResources& resources, absl::Duration now) {
+  const auto [it, inserted] =
+      open_.try_emplace(id, std::make_unique<ClientConnection>(id, client, options, resources, now));
   SYNOD_CHECK(inserted) << "duplicate random connection id";
   ScheduleSweep(*it->second);
   return *it->second;
@@ -107,6 +108,9 @@ void ConnectionTable::CheckInvariants() const {
   size_t grants = 0;
   for (const auto& [id, connection] : open_) {
     SYNOD_CHECK(!connection->closed() && connection->id() == id);
+    SYNOD_CHECK_EQ(connection->shares().connection.amount(), 1u);
+    SYNOD_CHECK_EQ(connection->tenancy().held(access::Resource::kConnections),
+                   connection->if_awaiting_connect() == nullptr ? 1u : 0u);
     SYNOD_CHECK(connection->sweep_due() || IsIdleSession(*connection));
     if (const auto* grant = connection->if_step<PendingSession::Granting>()) {
       const auto it = by_grant_.find(grant->number);

@@ -1,8 +1,10 @@
 // The client connections of this server and their phases.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -16,7 +18,9 @@
 #include "coordinator/server/service/active_session.h"
 #include "coordinator/server/service/admin/load_meter.h"
 #include "coordinator/server/service/connection.h"
+#include "coordinator/server/service/server_resources.h"
 #include "coordinator/server/service/service.h"
+#include "coordinator/server/service/tenants/tenant_table.h"
 
 namespace synod::service {
 
@@ -46,17 +50,43 @@ struct PendingSession {
   std::variant<CatchingUp, LookingUp, Granting> step = CatchingUp{};
 };
 
+// What shows that a resumed session was admitted under its identities, which a ZooKeeper client proves again only after
+// it has connected (L15).
+struct EarlierAdmission {
+  access::IdentitySet identities;  // as of its previous connection
+  bool owns_ephemerals = false;    // counts too, because an attach that broke off has replaced those identities
+
+  bool Covers(const access::IdentitySet& proved) const {
+    const auto known = [this](const access::Identity& one) { return std::ranges::count(identities, one) != 0; };
+    return owns_ephemerals || std::ranges::all_of(proved, known);
+  }
+};
+
 // Invariant: the phase only moves forward, from AwaitingConnect through PendingSession to ActiveSession. Closing keeps
 // the data of the last phase, because callers further up the stack still refer to it.
 class ClientConnection {
  public:
-  ClientConnection(ConnectionId id, Connection* client, ConnectionOptions options, absl::Duration now)
-      : id_(id), client_(client), options_(std::move(options)), phase_(AwaitingConnect{now}) {}
+  ClientConnection(ConnectionId id, Connection* client, ConnectionOptions options, ServerResources& resources,
+                   absl::Duration now)
+      : id_(id),
+        client_(client),
+        options_(std::move(options)),
+        shares_(std::in_place, resources, options_.address),
+        phase_(AwaitingConnect{now}) {}
 
   ConnectionId id() const { return id_; }
   Connection& client() const { return *client_; }
   const ConnectionOptions& options() const { return options_; }
   bool closed() const { return closed_; }
+  // Bound from the connect request until the connection closes.
+  Tenancy& tenancy() { return tenancy_; }
+  const Tenancy& tenancy() const { return tenancy_; }
+  // Requires an open connection.
+  ConnectionShares& shares() {
+    SYNOD_CHECK(shares_.has_value());
+    return *shares_;
+  }
+  EarlierAdmission& earlier() { return earlier_; }
 
   // Null in another phase.
   const AwaitingConnect* if_awaiting_connect() const { return std::get_if<AwaitingConnect>(&phase_); }
@@ -91,6 +121,7 @@ class ClientConnection {
     phase_ = std::move(session);
   }
   void MarkClosed() { closed_ = true; }
+  void ReleaseShares() { shares_.reset(); }
   bool sweep_due() const { return sweep_due_; }
   void set_sweep_due(bool due) { sweep_due_ = due; }
 
@@ -98,6 +129,9 @@ class ClientConnection {
   const ConnectionId id_;
   Connection* const client_;
   const ConnectionOptions options_;
+  Tenancy tenancy_;
+  std::optional<ConnectionShares> shares_;
+  EarlierAdmission earlier_;
   bool closed_ = false;
   bool sweep_due_ = false;
   std::variant<AwaitingConnect, PendingSession, ActiveSession> phase_;
@@ -108,7 +142,8 @@ class ClientConnection {
 // matching phase; every connection that can time out is due for the next sweep.
 class ConnectionTable {
  public:
-  ClientConnection& Add(ConnectionId id, Connection* client, const ConnectionOptions& options, absl::Duration now);
+  ClientConnection& Add(ConnectionId id, Connection* client, const ConnectionOptions& options,
+                        ServerResources& resources, absl::Duration now);
   // Starts a grant, whose outcome TakeGrant matches to the connection.
   void BeginGrant(ClientConnection& connection, PendingSession::Granting grant);
   // Ends the handshake. References to the PendingSession become invalid.

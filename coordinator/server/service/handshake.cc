@@ -47,6 +47,8 @@ void Handshake::Connect(ConnectionId id, ConnectRequest request) {
     ++deps_.metrics.counters().auth_failed;
     return deps_.lifecycle.Close(*connection, CloseReason::kAuthFailed, kCredentialRejected);
   }
+  connection->tenancy().Bind(&deps_.tenants, *identities, HasBrokerMark(request.credentials));
+  if (!deps_.lifecycle.AdmitSession(*connection, /*resumed=*/request.session != SessionId(0))) return;
   request.credentials.clear();
   request.timeout = std::clamp(request.timeout, deps_.config.session_timeout_min, deps_.config.session_timeout_max);
   request.disconnect_grace = std::clamp(request.disconnect_grace, absl::ZeroDuration(), request.timeout);
@@ -144,6 +146,9 @@ void Handshake::Attach(ClientConnection& connection) {
     return deps_.lifecycle.Close(connection, native ? CloseReason::kProtocolError : CloseReason::kSessionExpired,
                                  "a session must be resumed over the protocol that created it (gRPC or ZooKeeper)");
   }
+  for (const access::Identity& identity : deps_.state.identities().Get(stored->identities()))
+    access::Insert(identity, &connection.earlier().identities);
+  connection.earlier().owns_ephemerals = deps_.state.tree().EphemeralCount(stored->id()) != 0;
   statemachine::AttachSessionOp attach;
   attach.session = stored->id();
   attach.seen = stored->generation();

@@ -31,6 +31,7 @@ class Handshake {
     WatchRestorer& restorer;
     Auditor& auditor;
     const MigrationGate& migration;
+    TenantTable& tenants;
   };
   explicit Handshake(const Dependencies& deps) : deps_(deps) {}
 

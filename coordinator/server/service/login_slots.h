@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "coordinator/server/service/shared_resource.h"
+
 namespace synod::service {
 
 // One per protocol. Loop only.
@@ -21,9 +23,12 @@ class LoginSlots {
   static constexpr size_t kPerAddressMax = 512;
   static constexpr size_t kTotalMax = 8192;
 
-  // Null: a limit is reached.
+  // Null: a limit is reached, or the slots run short and this address holds many (L14).
   Slot Take(const std::string& address) {
-    if (counts_->total >= kTotalMax || counts_->by_address[address] >= kPerAddressMax) return nullptr;
+    const auto known = counts_->by_address.find(address);
+    const size_t held = known == counts_->by_address.end() ? 0 : known->second;
+    if (held >= kPerAddressMax || counts_->total + SharedResource::Headroom(kTotalMax, held) >= kTotalMax)
+      return nullptr;
     return std::make_shared<Holder>(counts_, address);
   }
 

@@ -93,6 +93,11 @@ struct WatchTable::Impl {
     bool operator()(const Wanted& a, const PathKey& b) const { return (*this)(b, a); }
   };
 
+  struct Watcher {
+    absl::btree_set<PathId> paths;
+    Usage usage;
+  };
+
   Impl() : by_path(0, Hash(), Equal{&paths}) {}
 
   // -1 if nobody watches the path.
@@ -110,7 +115,8 @@ struct WatchTable::Impl {
   bool Remove(WatcherId watcher, std::string_view path, uint64_t bits);
   // The watcher's kinds on the path lose `bits`; all traces of an empty rest go, but for the path itself.
   void Subtract(PathId id, size_t position, uint64_t bits);
-  void ForgetAt(WatcherId watcher, PathId id);
+  // The watcher has lost `watches` on the path, and with `last` has nothing left there.
+  void Uncount(WatcherId watcher, PathId id, size_t watches, bool last);
 
   // Collects into `told` who has one of `kinds` on exactly this path, sorted, and takes the one-shot ones among them.
   void Trigger(std::string_view path, uint64_t kinds, std::vector<WatcherId>* told);
@@ -123,12 +129,13 @@ struct WatchTable::Impl {
   std::vector<PathWatches> paths;
   std::vector<PathId> free_paths;
   absl::flat_hash_set<PathKey, Hash, Equal> by_path;
-  absl::flat_hash_map<WatcherId, absl::btree_set<PathId>> watchers;
+  absl::flat_hash_map<WatcherId, Watcher> watchers;
   size_t watch_count = 0;
   size_t recursive_count = 0;
   size_t except_count = 0;
   size_t path_bytes = 0;
   size_t entry_count = 0;  // (watcher, path)
+  size_t usage_bytes = 0;  // of all watchers
   // Reused by Fire.
   std::vector<WatcherId> data_told;
   std::vector<WatcherId> child_told;
@@ -176,10 +183,16 @@ uint64_t WatchTable::Impl::KindsOf(WatcherId watcher, std::string_view path) con
   return entry != p.watches.end() && *entry >> kKindBits == watcher.value() ? *entry & kKindMask : 0;
 }
 
-void WatchTable::Impl::ForgetAt(WatcherId watcher, PathId id) {
+void WatchTable::Impl::Uncount(WatcherId watcher, PathId id, size_t watches, bool last) {
   auto w = watchers.find(watcher);
-  SYNOD_CHECK(w != watchers.end() && w->second.erase(id) == 1);
-  if (w->second.empty()) watchers.erase(w);
+  SYNOD_CHECK(w != watchers.end());
+  w->second.usage.watches -= watches;
+  if (!last) return;
+  SYNOD_CHECK(w->second.paths.erase(id) == 1);
+  const size_t bytes = BytesFor(paths[id].path().size());
+  w->second.usage.bytes -= bytes;
+  usage_bytes -= bytes;
+  if (w->second.paths.empty()) watchers.erase(w);
 }
 
 void WatchTable::Impl::Subtract(PathId id, size_t position, uint64_t bits) {
@@ -201,13 +214,18 @@ void WatchTable::Impl::Add(WatcherId watcher, std::string_view path, uint64_t bi
   PathId id = Intern(path);
   PathWatches& p = paths[id];
   auto position = p.watches.begin() + (Position(p, watcher) - p.watches.begin());
-  if (position == p.watches.end() || *position >> kKindBits != watcher.value()) {
+  const bool first = position == p.watches.end() || *position >> kKindBits != watcher.value();
+  if (!first && (*position & bit) != 0) return;
+  Watcher& holder = watchers[watcher];
+  if (first) {
     position = p.watches.insert(position, watcher.value() << kKindBits);
-    watchers[watcher].insert(id);
+    holder.paths.insert(id);
+    holder.usage.bytes += BytesFor(path.size());
+    usage_bytes += BytesFor(path.size());
     ++entry_count;
   }
-  if ((*position & bit) != 0) return;
   *position |= bit;
+  holder.usage.watches += CountOf(bit);
   watch_count += CountOf(bit);
   recursive_count += bit == kRecursiveBit;
   except_count += bit == kExceptBit;
@@ -232,10 +250,8 @@ bool WatchTable::Impl::Remove(WatcherId watcher, std::string_view path, uint64_t
   auto id = static_cast<PathId>(Find(path));
   PathWatches& p = paths[id];
   Subtract(id, static_cast<size_t>(Position(p, watcher) - p.watches.begin()), bits);
-  if ((kinds & ~bits) == 0) {
-    ForgetAt(watcher, id);
-    ReleaseIfUnwatched(id);
-  }
+  Uncount(watcher, id, CountOf(kinds & bits), /*last=*/(kinds & ~bits) == 0);
+  ReleaseIfUnwatched(id);
   return true;
 }
 
@@ -250,15 +266,24 @@ std::vector<std::string> WatchTable::PathsOf(WatcherId watcher) const {
   std::vector<std::string> out;
   auto found = impl_->watchers.find(watcher);
   if (found == impl_->watchers.end()) return out;
-  out.reserve(found->second.size());
-  for (PathId id : found->second) out.emplace_back(impl_->paths[id].path());
+  out.reserve(found->second.paths.size());
+  for (PathId id : found->second.paths) out.emplace_back(impl_->paths[id].path());
   std::sort(out.begin(), out.end());
   return out;
 }
 
 size_t WatchTable::PathCountOf(WatcherId watcher) const {
   auto found = impl_->watchers.find(watcher);
-  return found == impl_->watchers.end() ? 0 : found->second.size();
+  return found == impl_->watchers.end() ? 0 : found->second.paths.size();
+}
+
+WatchTable::Usage WatchTable::UsageOf(WatcherId watcher) const {
+  auto found = impl_->watchers.find(watcher);
+  return found == impl_->watchers.end() ? Usage{} : found->second.usage;
+}
+
+size_t WatchTable::shared_bytes() const {
+  return impl_->usage_bytes - impl_->path_bytes - path_count() * kPathBytes - impl_->entry_count * kEntryBytes;
 }
 
 void WatchTable::VisitWatches(std::string_view path,
@@ -285,7 +310,8 @@ void WatchTable::VisitWatches(std::string_view path,
 void WatchTable::RemoveWatcher(WatcherId watcher) {
   auto w = impl_->watchers.find(watcher);
   if (w == impl_->watchers.end()) return;
-  absl::btree_set<PathId> ids = std::move(w->second);
+  absl::btree_set<PathId> ids = std::move(w->second.paths);
+  impl_->usage_bytes -= w->second.usage.bytes;
   impl_->watchers.erase(w);
   for (PathId id : ids) {
     PathWatches& p = impl_->paths[id];
@@ -304,13 +330,15 @@ void WatchTable::Impl::Trigger(std::string_view path, uint64_t kinds, std::vecto
   for (uint64_t entry : p.watches) {
     WatcherId watcher(entry >> kKindBits);
     if ((entry & kinds) != 0) told->push_back(watcher);
-    watch_count -= CountOf(entry & one_shot);
+    const size_t consumed = CountOf(entry & one_shot);
+    watch_count -= consumed;
     entry &= ~one_shot;
-    if ((entry & kKindMask) != 0) {
-      p.watches[kept++] = entry;
-    } else {
-      ForgetAt(watcher, id);
+    const bool last = (entry & kKindMask) == 0;
+    if (consumed != 0) Uncount(watcher, id, consumed, last);
+    if (last) {
       --entry_count;
+    } else {
+      p.watches[kept++] = entry;
     }
   }
   p.watches.resize(kept);
@@ -393,7 +421,7 @@ size_t WatchTable::memory_bytes() const {
   // malloc header, rounding.
   return sizeof(Impl) + impl_->paths.capacity() * sizeof(PathWatches) + impl_->free_paths.capacity() * sizeof(PathId) +
          impl_->path_bytes + impl_->by_path.size() * 20 + impl_->by_path.capacity() * (sizeof(PathKey) + 1) +
-         impl_->entry_count * 16 + impl_->watchers.capacity() * 33 + impl_->watchers.size() * 64;
+         impl_->entry_count * 16 + impl_->watchers.capacity() * 49 + impl_->watchers.size() * 64;
 }
 
 }  // namespace synod::watches

@@ -77,7 +77,22 @@ class WatchTable {
   size_t watcher_count() const;
   size_t memory_bytes() const;
 
+  // What a watcher holds. The bytes are what it would take if it shared no path, and do not jump when a container
+  // grows.
+  struct Usage {
+    size_t watches = 0;
+    size_t bytes = 0;
+  };
+  Usage UsageOf(WatcherId watcher) const;
+  // What the first watch on a path adds to Usage::bytes.
+  static constexpr size_t BytesFor(size_t path_length) { return path_length + kPathBytes + kEntryBytes; }
+  // How much less the table takes than the sum of all Usage::bytes, because paths are shared.
+  size_t shared_bytes() const;
+
  private:
+  static constexpr size_t kPathBytes = 80;   // beside its text
+  static constexpr size_t kEntryBytes = 16;  // for each of its watchers
+
   struct Impl;
   std::unique_ptr<Impl> impl_;
 };

@@ -16,6 +16,7 @@
 #include "coordinator/server/frontdoor/zookeeper/connect_tokens.h"
 #include "coordinator/server/frontdoor/zookeeper/socket.h"
 #include "coordinator/server/service/credentials.h"
+#include "coordinator/server/service/shared_resource.h"
 
 namespace synod::frontdoor::zookeeper {
 namespace {
@@ -148,21 +149,22 @@ absl::StatusOr<std::unique_ptr<net::Acceptor>> DoorImpl::ListenOn(const std::str
 
 std::unique_ptr<net::ByteStream> DoorImpl::Admit(net::AcceptedSocket socket) {
   const asio::ip::address address = AddressOf(socket.peer().address());
-  if (open_connections() >= sockets_max_ || (config_.has_room && !config_.has_room(open_connections()))) {
+  const auto known = per_address_.find(address);
+  const uint32_t held = known == per_address_.end() ? 0 : known->second;
+  const size_t taken = open_connections() + service::SharedResource::Headroom(sockets_max_, held);  // L14
+  if (taken >= sockets_max_ || (config_.has_room && !config_.has_room(taken))) {
     ++workspace_.counters.rejected;
     SLOG_WARN_LIMITED(
-        "refused a connection from {}: all {} client sockets of this server are in use; raise maxCnxns or the limit on "
-        "open files",
-        address.to_string(), sockets_max_);
+        "refused a connection from {}, which has {}: the {} client sockets of this server are in use or reserved for "
+        "addresses with fewer; raise maxCnxns or the limit on open files",
+        address.to_string(), held, sockets_max_);
     return nullptr;
   }
-  const auto known = per_address_.find(address);
-  if (config_.connections_per_address_max != 0 && known != per_address_.end() &&
-      known->second >= config_.connections_per_address_max) {
+  if (config_.connections_per_address_max != 0 && held >= config_.connections_per_address_max) {
     ++workspace_.counters.rejected;
     SLOG_WARN_LIMITED(
         "refused a connection from {}: the address has {} connections; close some or raise maxClientCnxns",
-        address.to_string(), known->second);
+        address.to_string(), held);
     return nullptr;
   }
   return net::MakeTcpStream(&loop_->context(), std::move(socket), {.keep_alive = config_.tcp_keep_alive});

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/quota_format.h"
@@ -26,32 +28,94 @@ ReadContext SessionWatches::ContextOf(ClientConnection& connection) {
 }
 
 void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply) {
-  if (SetsWatch(operation) && table_.memory_bytes() + deps_.streams.memory_bytes() >= deps_.config.watch_bytes_max) {
-    SLOG_WARN_LIMITED("refused a watch of session 0x{:x}: watches have reached their limit of {} bytes",
-                      static_cast<uint64_t>(connection.session().id.value()), deps_.config.watch_bytes_max);
-    reply->zxid = deps_.state.last_zxid();
-    reply->error = ErrorCode::kOverloaded;
-    reply->message = "this server has too many watches; read without a watch or connect to another server";
-  } else if (ExecuteRead(operation, ContextOf(connection), reply)) {
-    connection.session().has_watches = true;
-    deps_.load.OnWatch(connection.load_source(), PathOf(operation));
+  if (SetsWatch(operation)) {
+    const size_t asked = WatchesAskedBy(operation);
+    if (!HasRoom(connection, {asked, BytesOf(operation) + asked * watches::WatchTable::BytesFor(0)})) {
+      // That was an upper bound: the znode may be missing, or watched already.
+      const Usage more = TryRead(connection, operation, reply);
+      if (more.watches == 0) return;
+      *reply = {};
+      if (!HasRoom(connection, more)) return Refuse(connection, more, reply);
+    }
   }
+  if (ExecuteRead(operation, ContextOf(connection), reply)) {
+    connection.session().has_watches = true;
+    ForEachWatchedPath(operation, [&](std::string_view path) { deps_.load.OnWatch(connection.load_source(), path); });
+    Account(connection);
+  } else if (std::holds_alternative<RemoveWatch>(operation)) {
+    Account(connection);
+  }
+}
+
+bool SessionWatches::HasRoom(ClientConnection& connection, Usage more) const {
+  return connection.tenancy().HasRoom(access::Resource::kWatches, more.watches) &&
+         (more.bytes == 0 ||
+          deps_.memory.HasRoom(connection.shares().watch_bytes, SharedResource::Claim::kSession, more.bytes));
+}
+
+SessionWatches::Usage SessionWatches::TryRead(ClientConnection& connection, const Operation& operation, Reply* reply) {
+  ReadContext context = ContextOf(connection);
+  context.watches = &trial_;
+  ExecuteRead(operation, context, reply);
+  Usage more;
+  for (const std::string& path : trial_.PathsOf(context.watcher)) {
+    if (!table_.HasAny(context.watcher, path)) more.bytes += watches::WatchTable::BytesFor(path.size());
+    for (const WatchKind kind :
+         {WatchKind::kData, WatchKind::kChildren, WatchKind::kPersistent, WatchKind::kPersistentRecursive}) {
+      if (trial_.Has(context.watcher, path, kind) && !table_.Has(context.watcher, path, kind)) ++more.watches;
+    }
+  }
+  trial_.RemoveWatcher(context.watcher);
+  return more;
+}
+
+void SessionWatches::Refuse(ClientConnection& connection, Usage more, Reply* reply) {
+  reply->zxid = deps_.state.last_zxid();
+  if (const Tenant* tenant = connection.tenancy().Refuses(access::Resource::kWatches, more.watches)) {
+    reply->error = ToErrorCode(tree::Error::kLimitExceeded);
+    reply->message = LimitReached(*tenant, access::Resource::kWatches);
+  } else {
+    deps_.memory.CountRefusal();
+    reply->error = ErrorCode::kOverloaded;
+    reply->message = absl::StrCat("this server's ", deps_.memory.capacity(),
+                                  " bytes for watches (watchMemoryMb) are in use or reserved for clients with fewer; "
+                                  "this session holds ",
+                                  connection.shares().watch_bytes.amount(), ". Remove watches, or read without one");
+  }
+  // ZooKeeper's protocol has no error messages.
+  SLOG_WARN_LIMITED("refused a watch of session 0x{:x} from {}: {}",
+                    static_cast<uint64_t>(connection.session().id.value()), connection.options().address,
+                    reply->message);
+}
+
+void SessionWatches::Account(ClientConnection& connection) {
+  const Usage usage = table_.UsageOf(watches::WatcherId(connection.id().value()));
+  deps_.memory.set_overlap(table_.shared_bytes());
+  connection.shares().watch_bytes.Set(usage.bytes);
+  connection.tenancy().SetHeld(access::Resource::kWatches, usage.watches);
 }
 
 bool SessionWatches::Restore(ClientConnection& connection, absl::Span<const WatchSet> sets) {
   if (sets.empty()) return true;
+  uint64_t bytes = 0;
+  for (const WatchSet& set : sets) bytes += watches::WatchTable::BytesFor(set.path.size());
+  if (!deps_.memory.MakeRoom(connection.shares().watch_bytes, bytes)) {
+    deps_.memory.CountRefusal();
+    return false;
+  }
   connection.session().has_watches = true;
-  const uint64_t limit = deps_.config.watch_bytes_max;
-  const uint64_t room = limit - std::min<uint64_t>(limit, deps_.streams.memory_bytes());
   std::vector<Notification> due;
-  if (!RearmWatches(sets, ContextOf(connection), room, &due)) return false;
+  RearmWatches(sets, ContextOf(connection), &due);
+  Account(connection);
   for (const WatchSet& set : sets) deps_.load.OnWatch(connection.load_source(), set.path);
   for (const Notification& notification : due) Notify(connection, notification);
   return true;
 }
 
 void SessionWatches::RemoveAll(ClientConnection& connection) {
-  if (connection.session().has_watches) table_.RemoveWatcher(watches::WatcherId(connection.id().value()));
+  if (!connection.session().has_watches) return;
+  table_.RemoveWatcher(watches::WatcherId(connection.id().value()));
+  Account(connection);
 }
 
 void SessionWatches::Fire(const std::vector<tree::Event>& events) {
@@ -62,6 +126,7 @@ void SessionWatches::Fire(const std::vector<tree::Event>& events) {
     for (watches::Notification& fired : fired_) {
       ClientConnection* connection = deps_.connections.Find(ConnectionId(fired.watcher.value()));
       SYNOD_CHECK(connection != nullptr) << "a watch outlived its connection";
+      Account(*connection);
       // The ACL at the time of the event is checked against the session's current identities.
       if (fired.acl != access::kOpenAcl || fired.path.starts_with(kQuotaRoot)) {
         const access::Caller caller = deps_.state.CallerOf(CurrentIdentities(connection->session(), deps_.state));
@@ -92,6 +157,30 @@ std::vector<WatchesOfSession> SessionWatches::List() const {
   std::sort(list.begin(), list.end(),
             [](const WatchesOfSession& a, const WatchesOfSession& b) { return a.session < b.session; });
   return list;
+}
+
+SessionId SessionWatches::LargestOf(std::string_view address) const {
+  SessionId largest;
+  uint64_t most = 0;
+  deps_.connections.ForEachSession([&](ClientConnection& connection) {
+    const uint64_t bytes = connection.shares().watch_bytes.amount();
+    if (bytes <= most || connection.options().address != address) return;
+    most = bytes;
+    largest = connection.session().id;
+  });
+  return largest;
+}
+
+void SessionWatches::CheckInvariants() const {
+  size_t count = 0;
+  deps_.connections.ForEachSession([&](ClientConnection& connection) {
+    const Usage usage = table_.UsageOf(watches::WatcherId(connection.id().value()));
+    SYNOD_CHECK_EQ(usage.bytes, connection.shares().watch_bytes.amount());
+    SYNOD_CHECK_EQ(usage.watches, connection.tenancy().held(access::Resource::kWatches));
+    count += usage.watches;
+  });
+  SYNOD_CHECK_EQ(count, table_.watch_count());
+  SYNOD_CHECK_EQ(deps_.memory.total() - deps_.memory.used(), table_.shared_bytes());
 }
 
 }  // namespace synod::service

@@ -13,8 +13,9 @@
 
 namespace synod::service {
 
-// Shares ServiceConfig::watch_bytes_max with the watch streams.
-// Invariant: every watch belongs to an open connection whose session has `has_watches` set.
+// Shares the memory for watches, and the tenants' limits, with the watch streams (L14, L15).
+// Invariants: every watch belongs to an open connection whose session has `has_watches` set; a connection's share and
+// tenancy hold what it has in the table.
 class SessionWatches {
  public:
   // The message for closing a connection whose watches cannot be restored.
@@ -26,14 +27,16 @@ class SessionWatches {
     ServiceMetrics& metrics;
     LoadMeter& load;
     ConnectionTable& connections;
-    const WatchStreams& streams;
+    SharedResource& memory;
   };
   explicit SessionWatches(const Dependencies& deps) : deps_(deps) {}
 
-  // Executes a read and sets the watch that it asks for. Fails with kOverloaded if there is no room for that watch.
+  // Executes a read and sets the watch that it asks for. If that watch is new, the read fails with kLimitExceeded at a
+  // tenant's limit, and with kOverloaded if there is no memory for it.
   void ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply);
-  // Sets the watches of a reconnected client and notifies it of those that are already due. Returns false if there is
-  // no room. The caller must then close the connection, because clients ignore an error in the reply.
+  // Sets the watches of a reconnected client and notifies it of those that are already due. No tenant's limit applies.
+  // Returns false if the watches would take over twice their memory. The caller must then close the connection, because
+  // clients ignore an error in the reply.
   [[nodiscard]] bool Restore(ClientConnection& connection, absl::Span<const WatchSet> sets);
   void RemoveAll(ClientConnection& connection);
 
@@ -45,12 +48,25 @@ class SessionWatches {
   size_t path_count() const { return table_.path_count(); }
   // Ordered by session.
   std::vector<WatchesOfSession> List() const;
+  // The session from this address whose watches take the most memory; 0: none has any. Visits every session.
+  SessionId LargestOf(std::string_view address) const;
+
+  void CheckInvariants() const;
 
  private:
+  using Usage = watches::WatchTable::Usage;
+
   ReadContext ContextOf(ClientConnection& connection);
+  bool HasRoom(ClientConnection& connection, Usage more) const;
+  // Executes the read without setting its watches, and returns what they would add.
+  Usage TryRead(ClientConnection& connection, const Operation& operation, Reply* reply);
+  void Refuse(ClientConnection& connection, Usage more, Reply* reply);
+  // Call after the connection's watches have changed.
+  void Account(ClientConnection& connection);
 
   const Dependencies deps_;
   watches::WatchTable table_;
+  watches::WatchTable trial_;                 // empty outside TryRead
   std::vector<watches::Notification> fired_;  // reused, to save allocations
 };
 

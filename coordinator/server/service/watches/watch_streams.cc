@@ -35,8 +35,16 @@ bool AreGoodExceptions(const WatchStreamRequest& request) {
 }  // namespace
 
 WatchStreams::WatchStreams(const Options& options, Executor* loop, const Clock* clock,
-                           const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load)
-    : options_(options), loop_(loop), clock_(clock), state_machine_(state_machine), stats_(stats), load_(load) {}
+                           const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load,
+                           ServerResources* resources, TenantTable* tenants)
+    : options_(options),
+      loop_(loop),
+      clock_(clock),
+      state_machine_(state_machine),
+      stats_(stats),
+      load_(load),
+      resources_(resources),
+      tenants_(tenants) {}
 
 WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) {
   auto refuse = [door](WatchEnd reason, Cursor oldest = {}) {
@@ -49,11 +57,9 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
     ++stats_->auth_failed;
     return refuse(WatchEnd::kAuthFailed);
   }
-  if (streams_.size() >= options_.max_streams || table_.memory_bytes() >= options_.table_bytes_max) {
-    SLOG_WARN_LIMITED("refused a watch stream: {} are open (limit {}) and their watches hold {} bytes (limit {})",
-                      streams_.size(), options_.max_streams, table_.memory_bytes(), options_.table_bytes_max);
-    return refuse(WatchEnd::kOverloaded);
-  }
+  auto stream = std::make_unique<Stream>(*resources_, request.address);
+  stream->tenancy.Bind(tenants_, *identities, HasBrokerMark(request.credentials));
+  if (const std::optional<WatchEnd> refusal = Admit(*stream, request)) return refuse(*refusal);
   const Cursor begin = state_machine_->window().begin();
   const Cursor cursor = request.after.value_or(Cursor{state_machine_->last_zxid(), Cursor::kAll});
   if (cursor < begin) {
@@ -61,12 +67,10 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
     return refuse(WatchEnd::kEventsLost, begin);
   }
   WatchStreamId id(next_id_++);
-  auto stream = std::make_unique<Stream>();
   Stream* raw = stream.get();
   raw->id = id;
   raw->door = door;
   raw->path = std::move(request.path);
-  raw->address = std::move(request.address);
   raw->recursive = request.recursive;
   raw->except = std::move(request.except);
   raw->with_data = request.with_data;
@@ -80,6 +84,37 @@ WatchStreamId WatchStreams::Open(WatchStream* door, WatchStreamRequest request) 
   load_->OnWatch({SessionId(0), raw->address}, raw->path);
   ReadSlice(raw);
   return id;
+}
+
+std::optional<WatchEnd> WatchStreams::Admit(Stream& stream, const WatchStreamRequest& request) {
+  const Tenant* tenant = request.resumed ? nullptr : stream.tenancy.Refuses(access::Resource::kWatches, 1);
+  if (tenant != nullptr) {
+    SLOG_WARN_LIMITED("refused a watch stream from {}: {}", stream.address,
+                      LimitReached(*tenant, access::Resource::kWatches));
+    return WatchEnd::kLimitExceeded;
+  }
+  const auto take = [&](SharedResource& resource, SharedResource::Share& share, SharedResource::Claim claim,
+                        uint64_t amount) {
+    if (request.resumed ? resource.MakeRoom(share, amount) : resource.HasRoom(share, claim, amount)) {
+      share.Set(amount);
+      return true;
+    }
+    resource.CountRefusal();
+    SLOG_WARN_LIMITED(
+        "refused a watch stream from {}: {} of {} {} are in use, and the rest is reserved for clients with fewer",
+        stream.address, resource.used(), resource.capacity(), resource.name());
+    return false;
+  };
+  uint64_t bytes = watches::WatchTable::BytesFor(request.path.size());
+  for (const std::string& path : request.except) bytes += watches::WatchTable::BytesFor(path.size());
+  // A broker or an administrator may share its address with an application that leaks streams.
+  const auto claim = stream.tenancy.exempt() ? SharedResource::Claim::kSession : SharedResource::Claim::kAddress;
+  if (!take(resources_->watch_streams, stream.slot, claim, 1) ||
+      !take(resources_->watch_bytes, stream.memory, SharedResource::Claim::kSession, bytes)) {
+    return WatchEnd::kOverloaded;
+  }
+  stream.tenancy.SetHeld(access::Resource::kWatches, 1);
+  return std::nullopt;
 }
 
 WatchStreams::Stream* WatchStreams::Find(WatchStreamId id) {

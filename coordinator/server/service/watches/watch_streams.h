@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -14,7 +16,9 @@
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/server/service/admin/load_meter.h"
+#include "coordinator/server/service/server_resources.h"
 #include "coordinator/server/service/status.h"
+#include "coordinator/server/service/tenants/tenant_table.h"
 #include "coordinator/server/service/watches/watch_stream.h"
 #include "coordinator/state/statemachine/state_machine.h"
 #include "coordinator/state/watches/watch_table.h"
@@ -29,13 +33,12 @@ namespace synod::service {
 class WatchStreams {
  public:
   struct Options {
-    uint32_t max_streams = 0;
-    uint64_t table_bytes_max = 0;
     size_t slice_bytes = 256 << 10;  // of the window, per turn
   };
   // All must outlive it; `stats` and `load` count what it gives.
   WatchStreams(const Options& options, Executor* loop, const Clock* clock,
-               const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load);
+               const statemachine::StateMachine* state_machine, ServiceStats* stats, LoadMeter* load,
+               ServerResources* resources, TenantTable* tenants);
 
   // As Service's OpenWatch, ResumeWatch and CloseWatch.
   WatchStreamId Open(WatchStream* door, WatchStreamRequest request);
@@ -58,7 +61,6 @@ class WatchStreams {
   // Adds the streams that watch `path` to the total, and to the list until it has `limit` entries.
   void ListWatchers(std::string_view path, size_t limit, WatcherList* list) const;
   size_t count() const { return streams_.size(); }
-  size_t memory_bytes() const { return table_.memory_bytes(); }
 
  private:
   struct Stream {
@@ -68,10 +70,16 @@ class WatchStreams {
       kLive,
       kFull,  // until Resume
     };
+    Stream(ServerResources& resources, std::string_view client)
+        : address(client), slot(resources.watch_streams, client), memory(resources.watch_bytes, client) {}
+
     WatchStreamId id;
     WatchStream* door = nullptr;
     std::string path;
     std::string address;
+    SharedResource::Share slot;
+    SharedResource::Share memory;
+    Tenancy tenancy;
     bool recursive = false;
     std::vector<std::string> except;  // subtrees that are not told of
     bool with_data = false;
@@ -84,6 +92,8 @@ class WatchStreams {
     std::vector<WatchStreamEvent> batch;  // of the running command
   };
 
+  // Counts the stream, or returns why it is refused (L14, L15).
+  std::optional<WatchEnd> Admit(Stream& stream, const WatchStreamRequest& request);
   Stream* Find(WatchStreamId id);
   void Schedule(Stream* stream);
   void PostNext();
@@ -107,6 +117,8 @@ class WatchStreams {
   const statemachine::StateMachine* const state_machine_;
   ServiceStats* const stats_;
   LoadMeter* const load_;
+  ServerResources* const resources_;
+  TenantTable* const tenants_;
   TaskScope scope_;
 
   absl::btree_map<WatchStreamId, std::unique_ptr<Stream>> streams_;

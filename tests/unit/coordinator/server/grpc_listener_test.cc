@@ -84,6 +84,16 @@ TEST_F(GrpcListenerTest, TheLimitPerAddressAppliesOnceHalfOfAllSocketsAreInUse) 
   EXPECT_TRUE(connections.Admit(fourth, 1).ok());
 }
 
+// L14
+TEST_F(GrpcListenerTest, OnlyAnAddressWithFewConnectionsGetsTheLastSockets) {
+  GrpcConnections connections(0, 16, nullptr);
+  EXPECT_TRUE(connections.Admit(NewConnection(), 14).ok());
+  const int second = NewConnection();
+  EXPECT_THAT(connections.Admit(second, 14).ToString(), ::testing::HasSubstr("reserved"));
+  CloseAccepted(accepted_.front());
+  EXPECT_TRUE(connections.Admit(second, 14).ok());
+}
+
 TEST_F(GrpcListenerTest, TheOverallLimitIsSharedWithOtherSockets) {
   GrpcConnections connections(0, 3, nullptr);
   const int first = NewConnection();

@@ -256,7 +256,7 @@ INSTANTIATE_TEST_SUITE_P(
         Impossible{"connectionTokenFillTime=0", "must be"}, Impossible{"clientTcpKeepAlive=1", "true or false"},
         Impossible{"readonlymode.enabled=on", "true or false"}, Impossible{"initLimit=ten", "must be an integer"},
         Impossible{"metricsProvider.httpPort=0", "must be between"}, Impossible{"watchWindowMb=0", "must be between"},
-        Impossible{"logFormat=xml", "must be text or json"},
+        Impossible{"watchMemoryMb=0", "must be between"}, Impossible{"logFormat=xml", "must be text or json"},
         Impossible{"znode.container.checkIntervalMs=0", "must be between"},
         Impossible{"znode.container.maxPerMinute=0", "must be between"}, Impossible{"skipACL=maybe", "true or false"},
         Impossible{"enforceQuota=2", "true or false"}, Impossible{"extendedTypesEnabled=x", "true or false"},

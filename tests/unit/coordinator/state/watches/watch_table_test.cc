@@ -271,6 +271,24 @@ TEST_F(WatchTableTest, AnExceptionSilencesWhatHappensAtAndBelowIt) {
   ExpectEmpty();
 }
 
+TEST(WatchTableUsage, FollowsWhatIsAddedFiredAndRemoved) {
+  WatchTable table;
+  const WatcherId ann(1), bob(2);
+  table.Add(ann, "/a", WatchKind::kData);
+  table.Add(ann, "/a", WatchKind::kPersistent);
+  table.Add(bob, "/a", WatchKind::kData);
+  EXPECT_EQ(table.UsageOf(ann).watches, 2u);
+  EXPECT_EQ(table.UsageOf(ann).bytes, WatchTable::BytesFor(2));
+  EXPECT_GT(table.shared_bytes(), 0u);
+  std::vector<Notification> fired;
+  table.Fire({tree::EventType::kDataChanged, "/a", Zxid(1), AclId(), AclId()}, &fired);
+  EXPECT_EQ(table.UsageOf(ann).watches, 1u);
+  EXPECT_EQ(table.UsageOf(bob).bytes, 0u);
+  EXPECT_EQ(table.shared_bytes(), 0u);
+  table.RemoveAny(ann, "/a");
+  EXPECT_EQ(table.UsageOf(ann).bytes, 0u);
+}
+
 TEST_F(WatchTableTest, TenThousandWatchersOfOneNodeAreToldOnceEach) {
   constexpr uint64_t kWatchers = 10000;
   for (uint64_t i = 0; i < kWatchers; ++i) table_.Add(WatcherId(i * 7919 % kWatchers), "/n", WatchKind::kData);

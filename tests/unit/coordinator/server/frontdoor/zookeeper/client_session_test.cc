@@ -321,15 +321,15 @@ TEST(ClientSession, AnUnknownOperationIsAnsweredAtItsPlaceThenTheConnectionClose
   EXPECT_TRUE(client->session().finished());
 }
 
-TEST(ClientSession, WhatHasNoNumberInZooKeeperClosesTheConnection) {
+TEST(ClientSession, ARefusedWatchIsASystemErrorAndKeepsTheConnection) {
   service::ServiceConfig config;
   config.watch_bytes_max = 0;
   World world(config);
   auto client = world.NewClient();
   client->Connect();
   client->Send(Create(1, "/a") + GetData(2, "/a", true) + GetData(3, "/a"));
-  EXPECT_THAT(client->Answers(), ElementsAre(Is(1, 0)));
-  EXPECT_TRUE(client->session().finished());
+  EXPECT_THAT(client->Answers(), ElementsAre(Is(1, 0), Is(2, ErrorNumber::kSystemError), Is(3, 0)));
+  EXPECT_FALSE(client->session().finished());
 }
 
 TEST(ClientSession, AStoppingServiceClosesBehindWhatWasAnswered) {

@@ -140,6 +140,18 @@ TEST(Door, AllInAllItHasSoManySockets) {
   EXPECT_FALSE(first.closed());
 }
 
+// L14
+TEST(Door, OneAddressDoesNotGetTheLastSockets) {
+  DoorConfig config;
+  config.sockets_max = 8;
+  DoorWorld world(config);
+  std::vector<TcpClient> clients;
+  for (int i = 0; i < 7; ++i) clients.emplace_back(world.port);
+  ASSERT_TRUE(world.RunUntil([&] { return world.door->open_connections() == 7; }));
+  TcpClient excess(world.port);
+  EXPECT_TRUE(world.IsClosed(&excess));
+}
+
 TEST(Door, ASessionTakesATokenAndTokensComeBackWithTime) {
   DoorConfig config;
   config.tokens_max = 2;
