@@ -47,6 +47,14 @@ def checks_first(site, zookeeper, client):
     with_file = migrate(site, "--check", "--from-zookeeper", zookeeper.servers[0].config)
     for text in ("zoo.cfg enables local sessions", "without SASL: 1 (requireClientAuthScheme)", "set maxClientCnxns=0"):
         says(with_file, text)
+    check("secureClientPort" not in with_file.stdout, "ZooKeeper has no TLS clients")
+    with open(zookeeper.servers[0].config, encoding="utf-8") as file:
+        lines = file.read()
+    with_tls = os.path.join(site.path, "zoo-with-tls.cfg")
+    for extra in ("secureClientPort=2281", "server.7=127.0.0.1:25120:25121:observer;25122;2281"):
+        with open(with_tls, "w", encoding="utf-8") as file:
+            file.write(f"{lines}\n{extra}\n")
+        says(migrate(site, "--check", "--from-zookeeper", with_tls), "without a secureClientPort, which ZooKeeper has (2281): 1")
 
 
 def continues_an_interrupted_update(site, zookeeper, client):

@@ -11,6 +11,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "coordinator/base/printable.h"
@@ -74,13 +75,60 @@ std::optional<int64_t> ParseConnectionLimit(absl::string_view text) {
   return limit > 0 ? limit : INT64_MAX;
 }
 
-// Both ZooKeeper and Synod report it, if `conf` is allowed.
-std::optional<int64_t> ConnectionLimitAt(const std::string& address, absl::Duration timeout) {
+// Both ZooKeeper and Synod report their main keys, if `conf` is allowed.
+std::optional<std::string> ConfValueAt(const std::string& address, absl::string_view key, absl::Duration timeout) {
   const std::string answer = AskFourLetters(address, "conf", timeout).value_or("");
   for (absl::string_view line : absl::StrSplit(answer, '\n')) {
-    if (absl::ConsumePrefix(&line, "maxClientCnxns=")) return ParseConnectionLimit(line);
+    if (absl::ConsumePrefix(&line, key) && absl::ConsumePrefix(&line, "=")) return std::string(line);
   }
   return std::nullopt;
+}
+
+std::optional<int64_t> ConnectionLimitAt(const std::string& address, absl::Duration timeout) {
+  return ParseConnectionLimit(ConfValueAt(address, "maxClientCnxns", timeout).value_or(""));
+}
+
+// `conf` shows -1 for a port that is not set.
+bool IsListeningPort(absl::string_view text) {
+  int64_t port = 0;
+  return absl::SimpleAtoi(text, &port) && port > 0;
+}
+
+// From ZooKeeper's zoo.cfg, its server lines and its servers, each of which may have another port.
+std::set<std::string> SecurePortsOf(const MigrateSource& source, absl::Duration timeout) {
+  std::set<std::string> ports = source.secure_ports;
+  if (const auto key = source.keys.find("secureClientPort"); key != source.keys.end()) ports.insert(key->second);
+  for (const std::string& address : source.client_addresses)
+    ports.insert(ConfValueAt(address, "secureClientPort", timeout).value_or(""));
+  std::erase_if(ports, [](const std::string& port) { return !IsListeningPort(port); });
+  return ports;
+}
+
+std::vector<migration::Finding> FindMissingSecurePorts(Environment& env, const MigrateSource& source) {
+  const absl::Duration timeout = std::min(env.settings.timeout, absl::Seconds(2));
+  const std::set<std::string> theirs = SecurePortsOf(source, timeout);
+  if (theirs.empty()) return {};
+  const std::string ports = Printable(absl::StrJoin(theirs, ", "));
+  migration::Finding missing;
+  missing.problem = absl::StrCat("Synod servers without a secureClientPort, which ZooKeeper has (", ports, ")");
+  migration::Finding unknown;
+  unknown.problem =
+      absl::StrCat("Synod servers that could not be asked for a secureClientPort, which ZooKeeper has (", ports, ")");
+  for (const std::string& address : env.Addresses()) {
+    std::optional<std::string> ours;
+    if (env.tls() == nullptr) ours = ConfValueAt(address, "secureClientPort", timeout);
+    if (!ours || !IsListeningPort(*ours)) (ours ? missing : unknown).examples.push_back(Printable(address));
+  }
+  std::vector<migration::Finding> findings;
+  for (migration::Finding* found : {&missing, &unknown}) {
+    if (found->examples.empty()) continue;
+    found->count = found->examples.size();
+    found->advice =
+        "Clients that use TLS cannot connect after the cut-over unless every Synod server has secureClientPort, or "
+        "client.portUnification=true, and the ssl.* keys";
+    findings.push_back(std::move(*found));
+  }
+  return findings;
 }
 
 std::vector<migration::Finding> FindLowerConnectionLimits(Environment& env, const MigrateSource& source) {
@@ -148,6 +196,7 @@ std::vector<migration::Finding> ExamineServers(Environment& env, const MigrateSo
   for (migration::Finding& finding : FindLocalSessions(source, env.settings.timeout))
     findings.push_back(std::move(finding));
   for (migration::Finding& finding : FindLowerConnectionLimits(env, source)) findings.push_back(std::move(finding));
+  for (migration::Finding& finding : FindMissingSecurePorts(env, source)) findings.push_back(std::move(finding));
   return findings;
 }
 

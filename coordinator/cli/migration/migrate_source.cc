@@ -90,6 +90,8 @@ absl::Status AddServerLines(const SourceKeys& keys, const std::string& own_host,
       return absl::InvalidArgumentError(absl::StrCat("\"", key, "\" must be server.N with a number as N"));
     SYNOD_ASSIGN_OR_RETURN(zkobserver::SourceServer server, SourceServerOf(id, value, own_host));
     source->servers.push_back(std::move(server));
+    if (const auto line = roster::ParseServerLine(value); line.ok() && line->secure_client)
+      source->secure_ports.insert(absl::StrCat(line->secure_client_port));
   }
   return absl::OkStatus();
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@ struct MigrateSource {
   std::vector<zkobserver::SourceServer> servers;
   std::vector<std::string> client_addresses;  // those that are known
   std::shared_ptr<const tls::Context> tls;    // null: plaintext
+  std::set<std::string> secure_ports;         // the TLS client ports in the server lines
   std::optional<bool> local_sessions;         // localSessionsEnabled, if a zoo.cfg was read
   std::map<std::string, std::string> keys;    // of the zoo.cfg; empty if none was read
   std::string chroot;                         // of a connect string; it has no effect

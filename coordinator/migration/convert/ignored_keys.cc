@@ -51,6 +51,9 @@ const char* EffectInSynodAlone(const FileKeys& keys, const std::string& key, con
   if (name == "skipACL") return on && (prefixed || value != "yes") ? "make Synod stop checking ACLs" : nullptr;
   if (name == "readonlymode.enabled")
     return on ? "make Synod serve stale data to read-only clients without a quorum" : nullptr;
+  if (name == "znode.container.maxNeverUsedIntervalMs")
+    return std::strtoll(value.c_str(), nullptr, 10) > 0 ? "make Synod delete containers that never had a child"
+                                                        : nullptr;
   if (name == "jute.maxbuffer") {
     const int64_t bytes = std::strtoll(value.c_str(), nullptr, absl::StartsWithIgnoreCase(value, "0x") ? 16 : 10);
     return bytes < kZooKeeperMaxBuffer ? "make Synod refuse requests that ZooKeeper's default limit allows" : nullptr;

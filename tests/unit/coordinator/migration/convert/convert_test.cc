@@ -76,8 +76,8 @@ TEST(ConvertTest, AnImportedStateGivesTheSourceBack) {
 TEST(ConvertTest, ATtlKeepsTheTimeThatIsLeft) {
   statemachine::StateMachine machine;
   ASSERT_NO_FATAL_FAILURE(ImportSample(&machine));
-  EXPECT_TRUE(machine.tree().FindIdle(machine.log_clock_us() + 5'900'000, 0, 9).empty());
-  EXPECT_EQ(machine.tree().FindIdle(machine.log_clock_us() + 6'100'000, 0, 9).size(), 1u);
+  EXPECT_TRUE(machine.tree().FindIdle({machine.log_clock_us() + 5'900'000, machine.last_zxid()}, 9).empty());
+  EXPECT_EQ(machine.tree().FindIdle({machine.log_clock_us() + 6'100'000, machine.last_zxid()}, 9).size(), 1u);
 }
 
 TEST(ConvertTest, ARestoredStateGivesTheStatThatClientsRead) {
@@ -177,8 +177,10 @@ TEST(FindingsTest, KeysThatOnlySynodObeysAreNamedByTheirEffect) {
                          {"readonlymode.enabled", "true"},
                          {"jute.maxbuffer", "0xffff"},
                          {"connectionMaxTokens", "5"},
+                         {"znode.container.maxNeverUsedIntervalMs", "1000"},
                          {"zookeeper.maxCnxns", "5"}})),
-      ElementsAre(HasSubstr("without SASL: 2 (requireClientAuthScheme, zookeeper.sessionRequireClientSASLAuth)"),
+      ElementsAre(HasSubstr("never had a child: 1 (znode.container.maxNeverUsedIntervalMs)"),
+                  HasSubstr("without SASL: 2 (requireClientAuthScheme, zookeeper.sessionRequireClientSASLAuth)"),
                   HasSubstr("limit allows: 1 (jute.maxbuffer)"),
                   HasSubstr("unauthenticated clients: 1 (enforce.auth.enabled)"),
                   HasSubstr("without a quorum: 1 (readonlymode.enabled)"), HasSubstr("checking ACLs: 1 (skipACL)"),
