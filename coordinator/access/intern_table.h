@@ -48,6 +48,7 @@ class InternTable {
   // REQUIRES it is there. Good until the value is dropped.
   const Value& Get(Id id) const;
   const Value* Find(Id id) const;  // nullptr: not there
+  bool Contains(const Value& value) const { return by_bytes_.contains(Traits::Encode(value)); }
   void AddReference(Id id);
   void Release(Id id);
   // Drops what nobody refers to.

@@ -93,7 +93,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"digest.enabled", "true|yes", kTreeDigest},
     {"closeSessionTxn.enabled", "true|yes", "closing a session always deletes its ephemeral nodes"},
     {"emulate353TTLNodes", "false|no", "TTL nodes always use the format of ZooKeeper 3.5.4 and later"},
-    {"znode.container.maxNeverUsedIntervalMs", "0", "a container that never had a child is not deleted"},
     {"jute.maxbuffer.extrasize", "",
      "jute.maxbuffer limits only the data; room for the rest of a request is added automatically"},
     {"maxResponseCacheSize", "", kNoCache},

@@ -56,8 +56,8 @@ void Applier::RecordTreeDelete(const tree::DataTree::TreeDeleted& gone, OpResult
 
 // Protocol sheet 8.5 and 8.6. The leader looked at an earlier state: the tree judges again.
 void Applier::ApplyRemoveIdle(const RemoveIdleOp& op) {
-  outcome_.error =
-      IsTooLarge(op.path) ? tree::Error::kTooLarge : state_->tree->RemoveIdle(context_, {op.path, op.czxid, op.mzxid});
+  const tree::IdleNode seen{op.path, op.czxid, op.mzxid, /*unused=*/command_.version >= kUnusedContainerVersion};
+  outcome_.error = IsTooLarge(op.path) ? tree::Error::kTooLarge : state_->tree->RemoveIdle(context_, seen);
   if (outcome_.error == tree::Error::kOk) {
     outcome_.result.deleted = 1;
   } else {
