@@ -105,6 +105,30 @@ std::vector<Row> RowsFor<DeleteTreeOp>() {
           {"delete tree in parts", partial, {{kDelete, kDelete}}}};
 }
 template <>
+std::vector<Row> RowsFor<CheckNotExistsOp>() {
+  return {{"check not exists", CheckNotExistsOp{"/p/n"}, {kOnNode(kRead)}, Error::kNodeExists},
+          {"check not exists with another version", CheckNotExistsOp{"/p/n", 7}, {kOnNode(kRead)}},
+          {"check not exists, missing", CheckNotExistsOp{"/p/none"}, {}}};
+}
+template <>
+std::vector<Row> RowsFor<CheckStatOp>() {
+  return {{"check stat", CheckStatOp{"/p/n"}, {kOnNode(kRead)}, Error::kBadVersion}};
+}
+template <>
+std::vector<Row> RowsFor<TryRemoveOp>() {
+  return {{"try remove", TryRemoveOp{"/p/leaf"}, {kOnParent(kDelete)}},
+          {"try remove what has children", TryRemoveOp{"/p/n"}, {kOnParent(kDelete)}}};
+}
+template <>
+std::vector<Row> RowsFor<RemoveRecursiveOp>() {
+  return {{"remove recursive of a leaf", RemoveRecursiveOp{"/p/leaf", 1}, {{kDelete, kDelete}}},
+          {"remove recursive, missing", RemoveRecursiveOp{"/p/none", 1}, {kOnParent(kDelete)}}};
+}
+template <>
+std::vector<Row> RowsFor<EnableKeeperWrites>() {
+  return {{"enable Keeper's writes", EnableKeeperWrites{}, {}, Error::kOk, Error::kOk, true}};
+}
+template <>
 std::vector<Row> RowsFor<RaiseSequenceOp>() {
   return {{"raise sequence", RaiseSequenceOp{"/p/n", 50}, {kOnNode(kAdmin)}}};
 }

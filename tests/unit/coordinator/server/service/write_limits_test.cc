@@ -1,4 +1,4 @@
-// The depth of new znodes, and multis that need state-machine version 2.
+// The depth of new znodes, and writes that need a higher state-machine version.
 #include "coordinator/server/service/writes.h"
 #include "tests/unit/coordinator/server/service/fakes.h"
 
@@ -80,6 +80,23 @@ TEST_F(WriteLimits, OnlyALargeMultiAsksForVersion2AndItsRefusalSaysWhy) {
   ASSERT_EQ(door->replies.size(), 3u);
   EXPECT_EQ(door->replies[0].error, too_large);
   EXPECT_THAT(door->replies[0].message, ::testing::HasSubstr("every server is upgraded"));
+}
+
+// L6
+TEST_F(WriteLimits, KeepersWritesAskForVersion6ExceptCreateIfNotExists) {
+  CreateOp if_not_exists = Create("/a");
+  if_not_exists.on_existing = OnExisting::kKeep;
+  w.Submit(*door, {Write(1, EnableKeeperWrites{}), Write(2, MultiOp{{if_not_exists, TryRemoveOp{"/b"}}}),
+                   Write(3, CheckStatOp{"/"}), Write(4, CheckNotExistsOp{"/b"}), Write(5, RemoveRecursiveOp{"/b", 1}),
+                   Write(6, if_not_exists)});
+  std::vector<uint32_t> versions;
+  for (const statemachine::Command& command : w.node.Submitted()) versions.push_back(command.version);
+  EXPECT_EQ(versions, (std::vector<uint32_t>{6, 6, 6, 6, 6, 1}));
+  w.node.submitted[0] = w.machine.AdmitCommand(w.node.submitted[0], interfaces::Shortage::kVersion);
+  w.ApplyAll();
+  ASSERT_EQ(door->replies.size(), 6u);
+  EXPECT_EQ(door->replies[0].error, too_large);
+  EXPECT_THAT(door->replies[0].message, ::testing::HasSubstr("need state-machine version 6"));
 }
 
 // S2

@@ -127,6 +127,9 @@ TEST(ConvertOperationsTest, TheOtherWritesAreTakenWithTheirFields) {
   Taken<service::CloseSession>(in);
 }
 
+// The last alternatives of TreeOp, which only ZooKeeper's protocol offers.
+constexpr size_t kKeeperOperations = 4;
+
 void AddAll(google::protobuf::RepeatedPtrField<v1::MultiOperation>* out, const std::string& prefix) {
   out->Add()->mutable_create()->set_path(prefix + "1");
   out->Add()->mutable_delete_()->set_path(prefix + "2");
@@ -136,7 +139,7 @@ void AddAll(google::protobuf::RepeatedPtrField<v1::MultiOperation>* out, const s
   out->Add()->mutable_delete_tree()->set_path(prefix + "6");
 }
 void ExpectAll(const std::vector<service::TreeOp>& ops, const std::string& prefix) {
-  ASSERT_EQ(ops.size(), std::variant_size_v<service::TreeOp>);
+  ASSERT_EQ(ops.size(), std::variant_size_v<service::TreeOp> - kKeeperOperations);
   for (size_t i = 0; i < ops.size(); ++i) {
     EXPECT_EQ(ops[i].index(), i);
     EXPECT_EQ(std::visit([](const auto& op) { return op.path; }, ops[i]), prefix + std::to_string(i + 1));
@@ -314,8 +317,10 @@ TEST(ConvertOperationsTest, EveryOperationOfTheApiIsKnown) {
     EXPECT_FALSE(std::holds_alternative<service::Unintelligible>(Convert(in).operation))
         << operations->field(i)->name();
   }
-  // All but Unintelligible, and SetWatches: our own clients set their watches again when they connect.
-  EXPECT_EQ(static_cast<size_t>(operations->field_count()), std::variant_size_v<service::Operation> - 2);
+  // All but Keeper's, EnableKeeperWrites, Unintelligible, and SetWatches: our own clients set their watches again when
+  // they connect.
+  EXPECT_EQ(static_cast<size_t>(operations->field_count()),
+            std::variant_size_v<service::Operation> - kKeeperOperations - 3);
 }
 
 }  // namespace
