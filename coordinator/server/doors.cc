@@ -47,6 +47,7 @@ frontdoor::zookeeper::DoorConfig DoorConfigOf(const ServerConfig& config) {
   door.session.frame_bytes_max = config.max_data_bytes;
   door.session.local_reads_linearizable = config.linearizable_reads;
   door.session.policy = config.policy;
+  door.session.keeper = {config.keeper_extensions, config.availability_zone};
   return door;
 }
 
@@ -138,6 +139,7 @@ absl::Status Doors::OpenGrpc(const ServerConfig& config) {
   frontdoor::GrpcServerConfig door;
   door.address = HostPort(config.client_address, grpc_port());
   door.listen = false;
+  door.writer_threads = process::PoolThreads(config.io_threads, config.cores);
   door.backups = deps_.backups;
   door.inspector = deps_.inspector;
   door.acl_schemes = {"world", "ip", "digest"};

@@ -18,9 +18,12 @@ metricsProvider.httpPort=12705 4lw.commands.whitelist=* maxClientCnxns=60 maxCnx
 connection_throttle_tokens=100 connection_throttle_fill_time=1 connection_throttle_fill_count=1 nio.sessionlessCnxnTimeout=10000
 nio.numWorkerThreads=4
 tickTime=2000 minSessionTimeout=4000 maxSessionTimeout=40000 readonlymode.enabled=true linearizableReads=true
+keeperExtensions=true availabilityZone=west-1
 enforce.auth.enabled=true enforce.auth.schemes=digest jute.maxbuffer=0xfffff znode.container.checkIntervalMs=60000
 enforce.auth.identities=digest:bob:lK75jTNcA+U9vtVEw5vB51mj/w4= enforce.auth.grpc=enforce adminUsers=ip:127.0.0.1
-znode.container.maxPerMinute=10000 watchWindowMb=16 memoryLimitMb=1000 diskReserveMb=1 snapCount=100000 snapSizeLimitInKb=32768
+znode.container.maxNeverUsedIntervalMs=0
+znode.container.maxPerMinute=10000 watchWindowMb=16 watchMemoryMb=256
+memoryLimitMb=1000 diskReserveMb=1 snapCount=100000 snapSizeLimitInKb=32768
 preAllocSize=1024 logCacheMb=4 logRetainMb=64 DigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4= skipACL=no
 enforceQuota=true extendedTypesEnabled=true logLevel=warn logFormat=text logFile=@DIR@/messages slowOperationMs=500
 sslQuorum=false portUnification=false

@@ -111,17 +111,21 @@ bool NextFrame(std::string_view* stream, std::string_view* payload) {
 }
 
 struct Sent {
-  std::deque<int32_t> xids;  // of the requests that have a reply at their place in the order
+  std::deque<int64_t> xids;  // of the requests that have a reply at their place in the order
   bool told_apart = true;    // none bears the xid of a notification or a pong
+  bool xid64 = false;
 };
 
 Sent RequestsIn(std::string_view stream) {
   Sent sent;
   std::string_view payload;
-  if (!NextFrame(&stream, &payload)) return sent;
+  const size_t uncounted = frontdoor::zookeeper::UncountedConnectBytes(stream);
+  if (!NextFrame(&stream, &payload) || stream.size() < uncounted) return sent;
+  stream.remove_prefix(uncounted);
+  sent.xid64 = JuteReader(payload).Int() == frontdoor::zookeeper::kXid64Version;
   while (NextFrame(&stream, &payload)) {
     JuteReader in(payload);
-    const int32_t xid = in.Int();
+    const int64_t xid = sent.xid64 ? in.Long() : in.Int();
     const auto op = static_cast<OpCode>(in.Int());
     if (op == OpCode::kPing) continue;
     sent.xids.push_back(xid);
@@ -140,7 +144,7 @@ void CheckReceived(std::string_view received, Sent sent) {
     SYNOD_CHECK(NextFrame(&received, &payload)) << "a cut frame";
     SYNOD_CHECK_GE(payload.size(), frontdoor::zookeeper::kReplyHeaderBytes);
     JuteReader in(payload);
-    const int32_t xid = in.Int();
+    const int64_t xid = sent.xid64 ? in.Long() : in.Int();
     if (!sent.told_apart) continue;
     if (xid == frontdoor::zookeeper::kNotificationXid || xid == frontdoor::zookeeper::kPingXid) continue;
     SYNOD_CHECK(!sent.xids.empty()) << "a reply to nothing: " << xid;

@@ -46,6 +46,13 @@ std::vector<Target> ExposedTargets() {
       {"addWatch", RunRequest, 106},
       {"whoAmI", RunRequest, 107},
       {"closeSession", RunRequest, -11},
+      {"filteredList", RunRequest, 500},
+      {"checkNotExists", RunRequest, 501},
+      {"createIfNotExists", RunRequest, 502},
+      {"removeRecursive", RunRequest, 503},
+      {"checkStat", RunRequest, 504},
+      {"tryRemove", RunRequest, 505},
+      {"listWithStatsAndData", RunRequest, 506},
   };
 }
 

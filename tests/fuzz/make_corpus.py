@@ -30,12 +30,15 @@ def frame(payload): return number(len(payload)) + payload
 def request(xid, op, record=b""): return frame(number(xid) + number(op) + record)
 def connect(session=0, password=b"\0" * 16, zxid=0, timeout=30000):
     return number(0) + long(zxid) + number(timeout) + long(session) + number(len(password)) + password
+def wide_request(xid, op, record=b""): return frame(long(xid) + number(op) + record)
+def clickhouse(version, *options): return number(version) + bytes(options) + connect()[4:] + flag(True)
 
 
 path, watched = text("/a"), text("/a") + flag(True)
 lists = long(7) + strings("/a", "/b") + strings() + strings("/")
 creates = {"plain": create("/a", 0), "sequential": create("/q/n-", 3), "container": create("/c", 4), "ttl": create("/t", 5),
            "nulls": NULL + NULL + NULL + number(0), "acl": create("/a", 1, NULL, LIST), "flag": create("/a", 7)}
+checked_stat = path + NULL + long(-1) * 4 + number(0) + NULL * 2 + long(-1) + NULL * 2 + long(-1)
 RECORDS = {
     "create": (1, creates),
     "create2": (15, creates),
@@ -57,8 +60,11 @@ RECORDS = {
         "check_create": listed((13, path + number(5)), (1, create("/b", 0, text("")))),
         "every": listed((1, create("/a", 0)), (2, path + NULL), (5, path + text("v") + NULL), (13, path + NULL), (15, create("/b", 2)),
                         (19, create("/c", 4)), (21, create("/t", 5) + long(9))),
+        "keeper": listed((502, create("/a", 0)), (501, text("/b") + NULL), (504, checked_stat),
+                         (505, text("/b") + NULL), (503, path + NULL)),
         "none": listed(), "read": listed((4, watched)), "nested": listed((14, listed()))}),
-    "multiRead": (22, {"both": listed((4, watched), (8, watched)), "none": listed(), "write": listed((2, path + NULL))}),
+    "multiRead": (22, {"both": listed((4, watched), (8, watched)), "none": listed(), "write": listed((2, path + NULL)),
+                       "keeper": listed((506, text("/") + b"\1\0\1\1"), (3, watched), (12, watched), (500, watched + b"\2"))}),
     "reconfig": (16, {"join": text("server.4=h:1:2;3") + NULL + NULL + long(-1), "nulls": NULL * 3 + long(0)}),
     "checkWatches": (17, {str(kind): path + number(kind) for kind in range(1, 7)}),
     "removeWatches": (18, {str(kind): path + number(kind) for kind in range(1, 7)}),
@@ -69,9 +75,17 @@ RECORDS = {
     "setWatches2": (105, {"lists": lists + strings("/p") + strings("/r", "/"), "short": lists}),
     "getEphemerals": (103, {"path": path, "null": NULL, "empty": text("")}),
     "getAllChildrenNumber": (104, {"path": path, "root": text("/")}),
+    "filteredList": (500, {str(kind): watched + bytes([kind]) for kind in range(4)}),
+    "checkNotExists": (501, {"any": path + NULL, "version": path + number(3)}),
+    "createIfNotExists": (502, creates),
+    "removeRecursive": (503, {"limit": path + number(1000), "highest": path + NULL, "root": text("/") + number(0)}),
+    "checkStat": (504, {"version": checked_stat, "zeros": path + number(0) + bytes(68)}),
+    "tryRemove": (505, {"any": path + NULL, "version": path + number(3)}),
+    "listWithStatsAndData": (506, {"both": text("/") + b"\1\0\1\1", "neither": watched + b"\2\0\0"}),
 }
 CONNECTS = {"new": connect() + flag(False), "old_client": connect(), "resume": connect(0x100, bytes(range(16)), 7) + flag(True),
-            "short_password": connect(5, b"abc") + flag(False), "null_password": connect()[:-20] + NULL}
+            "short_password": connect(5, b"abc") + flag(False), "null_password": connect()[:-20] + NULL,
+            "compression": clickhouse(10), "xid64": clickhouse(11, 0), "tracing": clickhouse(12, 1, 0)}
 
 
 def conversations():
@@ -87,6 +101,13 @@ def conversations():
     yield "auth", b"\0" + hello + request(-4, 100, RECORDS["auth"][1]["digest"]) + request(1, 107) + request(2, 6, path)
     yield "rearmed", b"\0" + hello + request(-8, 105, RECORDS["setWatches2"][1]["lists"]) + request(1, 15, create("/a", 0))
     yield "failed_multi", b"\0" + hello + request(1, 14, RECORDS["multi"][1]["every"]) + request(2, 22, RECORDS["multiRead"][1]["both"])
+    keeper = [(4, text("/keeper/feature_flags") + flag(False)), (4, text("/keeper/max_request_size") + flag(False)),
+              (22, RECORDS["multiRead"][1]["keeper"]), (14, RECORDS["multi"][1]["keeper"]), (11, b""), (-11, b"")]
+    yield "keeper", b"\0" + hello + b"".join(request(xid + 1, *each) for xid, each in enumerate(keeper))
+    wide = b"".join(wide_request(xid << 32, *each) for xid, each in enumerate(keeper))
+    yield "keeper_xid64", b"\3" + number(45) + CONNECTS["xid64"] + wide
+    yield "keeper_tracing", b"\5" + number(45) + CONNECTS["tracing"] + wide_request(1, 11)
+    yield "failed_auth", b"\0" + hello + request(-4, 100, RECORDS["auth"][1]["nulls"]) + request(1, 1, create("/a", 0))
     yield "word", b"\0srvr\n"
     yield "too_long", b"\0" + hello + number(0x7fffffff)
     yield "negative", b"\0" + hello + number(-1)

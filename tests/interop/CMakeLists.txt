@@ -13,6 +13,7 @@ synod_interop_test(conformance 35 conformance/run.py --synod $<TARGET_FILE:synod
 synod_interop_test(kazoo 45 kazoo/kazoo_test.py)
 synod_interop_test(hostile 30 hostile/hostile_test.py)
 synod_interop_test(migration 60 migration/migration_test.py)
+synod_interop_test(clickhouse 5 clickhouse/protocol_test.py INPUTS proto)
 synod_interop_test(zkcli 40 zkcli/zkcli_test.py ${one_loop})
 
 find_library(ZOOKEEPER_MT zookeeper_mt REQUIRED)

@@ -115,6 +115,8 @@ struct ServerConfig {
   bool client_keep_alive = false;                                     // clientTcpKeepAlive
   bool read_only_mode = false;                                        // readonlymode.enabled
   bool linearizable_reads = false;                                    // linearizableReads
+  bool keeper_extensions = true;                                      // keeperExtensions
+  std::string availability_zone;                                      // availabilityZone
   access::Policy policy;                                              // enforce.auth.*
   bool external_acls = false;                                         // TLS or SASL is configured for clients
   uint32_t max_data_bytes = 1048575;                                  // jute.maxbuffer; 32 MB at most
@@ -132,9 +134,11 @@ struct ServerConfig {
   bool form_without_peers = false;                                    // formWithoutPeers (D10)
   bool await_migration = false;                                       // awaitMigration (Z4)
   EnsembleId lineage;                                                 // ensembleId (M8); 0: not given
+  uint64_t watch_memory_bytes = 256 << 20;                            // watchMemoryMb
   uint64_t watch_window_bytes = 16 << 20;                             // watchWindowMb
   uint64_t log_cache_bytes = 4 << 20;                                 // logCacheMb
   absl::Duration container_idle = absl::Seconds(60);                  // znode.container.checkIntervalMs
+  absl::Duration container_unused;                                    // znode.container.maxNeverUsedIntervalMs
   uint32_t removals_per_minute = 10000;                               // znode.container.maxPerMinute
   SaslConfig sasl;
   // Settings of the ensemble (statemachine/settings.h): what the leader's file says is written into the log. nullopt:

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
+#include <vector>
 
 #include "coordinator/server/service/reads.h"
 
@@ -13,6 +15,9 @@ namespace {
 constexpr uint64_t kLookupCost = 4;  // of finding a node, or building its path or Stat
 // Estimating a multiRead takes a lookup per read; only so many are looked up.
 constexpr size_t kEstimatedReadsMax = 1024;
+
+// Beyond this cost a read is large in any case, so the data of children is not looked at.
+constexpr uint64_t kEstimatedCostMax = 1 << 14;
 
 // Zeros if there is no such node.
 tree::Stat StatOf(const std::string& path, const tree::DataTree& tree) {
@@ -29,11 +34,29 @@ uint64_t DataCost(const std::string& path, const tree::DataTree& tree) {
   return static_cast<uint64_t>(StatOf(path, tree).data_length) / kBytesPerUnit;
 }
 
+uint64_t ChildrenCost(const GetChildren& op, const tree::DataTree& tree, uint64_t cost_so_far) {
+  const uint64_t children = ChildCount(op.path, tree);
+  if (!op.ReadsChildren()) return children;
+  const uint64_t cost = children * kLookupCost;
+  if (!op.child_data || children == 0 || cost_so_far + cost >= kEstimatedCostMax) return cost;
+  tree::PageArgs args;
+  args.path = op.path.empty() ? std::string_view("/") : op.path;
+  args.limit = children;
+  args.bytes_max = SIZE_MAX;
+  args.with_data = true;
+  std::vector<tree::PageEntry> entries;
+  bool more = false;
+  (void)tree.ListPage(access::Caller::Unrestricted(), args, &entries, &more, nullptr);
+  uint64_t bytes = 0;
+  for (const tree::PageEntry& entry : entries) bytes += entry.data.value_or(std::string_view()).size();
+  return cost + bytes / kBytesPerUnit;
+}
+
 uint64_t MultiReadCost(const MultiRead& multi, const tree::DataTree& tree) {
   uint64_t cost = multi.ops.size() * kLookupCost;
   for (size_t i = 0; i < std::min(multi.ops.size(), kEstimatedReadsMax); ++i) {
     if (const auto* get = std::get_if<GetData>(&multi.ops[i])) cost += DataCost(get->path, tree);
-    if (const auto* list = std::get_if<GetChildren>(&multi.ops[i])) cost += ChildCount(list->path, tree);
+    if (const auto* list = std::get_if<GetChildren>(&multi.ops[i])) cost += ChildrenCost(*list, tree, cost);
   }
   return cost;
 }
@@ -41,7 +64,7 @@ uint64_t MultiReadCost(const MultiRead& multi, const tree::DataTree& tree) {
 struct ListCostVisitor {
   const tree::DataTree& tree;
 
-  std::optional<uint64_t> operator()(const GetChildren& op) const { return ChildCount(op.path, tree); }
+  std::optional<uint64_t> operator()(const GetChildren& op) const { return ChildrenCost(op, tree, 0); }
   std::optional<uint64_t> operator()(const MultiRead& op) const { return MultiReadCost(op, tree); }
   std::optional<uint64_t> operator()(const SetWatches& op) const { return op.watches.size() * kLookupCost; }
   std::optional<uint64_t> operator()(const List& op) const {
@@ -83,9 +106,8 @@ uint32_t CostAfterWrites(const Operation& operation, const tree::DataTree& tree,
 }
 
 uint64_t CostOfLists(const Reply& reply) {
-  size_t bytes = BytesOfReply(reply);
-  for (const ListEntry& entry : reply.entries) bytes += entry.name.size() + (entry.data ? entry.data->size() : 0);
-  uint64_t cost = 1 + bytes / kBytesPerUnit + reply.children.size() + reply.entries.size() + reply.results.size();
+  uint64_t cost = 1 + BytesOfReply(reply) / kBytesPerUnit + reply.children.size() + reply.entries.size() +
+                  reply.results.size() + reply.children_read * kLookupCost;
   for (const Reply& read : reply.reads) cost += kLookupCost + BytesOfReply(read) / kBytesPerUnit + read.children.size();
   // A multiRead that was refused for its size had been read up to a limit.
   if (reply.error == ToErrorCode(tree::Error::kTooLarge)) cost += kMultiReadBytesMax / kBytesPerUnit;

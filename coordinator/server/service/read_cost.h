@@ -22,7 +22,7 @@ uint32_t CostAfterWrites(const Operation& operation, const tree::DataTree& tree,
 // After it ran; at least 1.
 uint64_t CostOfLists(const Reply& reply);
 inline uint64_t CostOf(const Reply& reply) {
-  const bool one_node = reply.stat && reply.children.empty() && reply.entries.empty();
+  const bool one_node = reply.stat && reply.children.empty() && reply.entries.empty() && reply.children_read == 0;
   return one_node ? 1 + (reply.data ? reply.data->size() / kBytesPerUnit : 0) : CostOfLists(reply);
 }
 

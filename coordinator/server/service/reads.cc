@@ -14,6 +14,7 @@
 #include "coordinator/base/znode_path.h"
 #include "coordinator/server/service/credentials.h"
 #include "coordinator/server/service/system_znodes.h"
+#include "coordinator/server/service/writes.h"
 #include "coordinator/state/tree/path.h"
 
 namespace synod::service {
@@ -46,7 +47,8 @@ bool AsksForMemoryLimit(const GetData& op, const ReadContext& context) {
 
 class Reader {
  public:
-  Reader(const ReadContext& context, Reply* reply) : context_(context), reply_(reply) {}
+  Reader(const ReadContext& context, Reply* reply, size_t details_bytes_max = kLargeMultiReadBytesMax)
+      : context_(context), reply_(reply), details_bytes_max_(details_bytes_max) {}
   bool watch_set() const { return watch_set_; }
 
   Error operator()(const Exists& op) {
@@ -82,7 +84,9 @@ class Reader {
     if (IsDeniedQuota(op.path, context_)) return Error::kNoAuth;
     tree::Stat stat;
     if (Error e = NeedWatches(op.watch); e != Error::kOk) return e;
-    Error e = tree().GetChildren(context_.caller, NodePath(op.path, context_), &reply_->children, &stat);
+    Error e = op.ReadsChildren()
+                  ? ReadChildren(op, &stat)
+                  : tree().GetChildren(context_.caller, NodePath(op.path, context_), &reply_->children, &stat);
     if (e != Error::kOk) return Lenient(e);
     if (op.with_stat) reply_->stat = stat;
     if (op.watch) WatchFound(op.path, WatchKind::kChildren);
@@ -181,6 +185,8 @@ class Reader {
 
  private:
   const tree::DataTree& tree() const { return context_.state_machine->tree(); }
+  Error ReadChildren(const GetChildren& op, tree::Stat* stat);
+  void WatchParts(const MultiRead& op);
   Error Bad(std::string_view message) {
     reply_->message = std::string(message);
     return Error::kBadArguments;
@@ -201,6 +207,7 @@ class Reader {
 
   const ReadContext& context_;
   Reply* reply_;
+  const size_t details_bytes_max_;
   bool watch_set_ = false;
 };
 
@@ -213,26 +220,102 @@ Operation WithoutWatch(const ReadOp& op) {
       op);
 }
 
+const std::string& PathOfRead(const ReadOp& op) {
+  return std::visit([](const auto& one) -> const std::string& { return one.path; }, op);
+}
+
+bool HasWatchFlag(const ReadOp& op) {
+  return std::visit(
+      [](const auto& one) {
+        if constexpr (requires { one.watch; }) {
+          return one.watch;
+        } else {
+          return false;
+        }
+      },
+      op);
+}
+
+bool Passes(ChildFilter filter, const tree::Stat& stat) {
+  return filter == ChildFilter::kAll || (filter == ChildFilter::kEphemeral) == (stat.ephemeral_owner != SessionId(0));
+}
+
+// Data is copied only once the whole reply is known to fit, so a refusal takes little time and memory.
+Error Reader::ReadChildren(const GetChildren& op, tree::Stat* stat) {
+  tree::PageArgs args;
+  args.path = NodePath(op.path, context_);
+  args.with_stat = true;
+  args.with_data = op.child_data;
+  const bool of_quotas = op.path.starts_with(kQuotaRoot);
+  std::vector<std::string> names;
+  std::vector<tree::PageEntry> page, detailed;
+  size_t bytes = 0;
+  for (bool more = true; more;) {
+    if (Error e = tree().ListPage(context_.caller, args, &page, &more, stat); e != Error::kOk) return e;
+    reply_->children_read += static_cast<uint32_t>(page.size());
+    for (const tree::PageEntry& entry : page) {
+      if (entry.denied || (of_quotas && IsDeniedQuota(ChildPath(op.path, entry.name), context_))) return Error::kNoAuth;
+      if (!Passes(op.filter, *entry.stat)) continue;
+      if (!op.HasDetails()) {
+        names.emplace_back(entry.name);
+        continue;
+      }
+      bytes += kBytesPerListedChild + entry.name.size() + entry.data.value_or(std::string_view()).size();
+      if (bytes > details_bytes_max_) return Error::kTooLarge;
+      detailed.push_back(entry);
+    }
+    if (more) args.after = page.back().name;
+  }
+  reply_->children = std::move(names);
+  reply_->entries.reserve(detailed.size());
+  for (const tree::PageEntry& entry : detailed) {
+    ListEntry& out = reply_->entries.emplace_back();
+    out.name = entry.name;
+    if (op.child_stats) out.stat = entry.stat;
+    if (op.child_data) out.data.emplace(entry.data.value_or(std::string_view()));
+  }
+  return Error::kOk;
+}
+
 Error Reader::operator()(const MultiRead& op) {
-  // A short name takes as long to list as this much data takes to copy.
-  constexpr size_t kBytesPerListedChild = 256;
   const size_t bytes_max = op.large ? kLargeMultiReadBytesMax : kMultiReadBytesMax;
   if (op.ops.size() > (op.large ? bytes_max / kMultiReadPartBytes : kMultiReadOpsMax)) return Error::kTooLarge;
+  if (Error e = NeedWatches(op.sets_watches); e != Error::kOk) return e;
   size_t bytes = op.large ? op.ops.size() * kMultiReadPartBytes : 0;
   reply_->reads.reserve(op.ops.size());
   for (const ReadOp& one : op.ops) {
     Operation operation = WithoutWatch(one);
     Reply& part = reply_->reads.emplace_back();
-    ExecuteRead(operation, context_, &part);
+    const Error error = std::visit(Reader(context_, &part, bytes_max - bytes), operation);
+    part.zxid = reply_->zxid;
+    part.error = ToErrorCode(error);
     part.operation = static_cast<uint8_t>(operation.index());
-    bytes += BytesOfReply(part) + (op.large ? part.children.size() * kBytesPerListedChild : 0);
-    if (bytes > bytes_max && reply_->reads.size() > 1) {
+    reply_->children_read += part.children_read;
+    const size_t listed = std::max<size_t>(part.children.size(), part.children_read);
+    bytes += BytesOfReply(part) + (op.large ? listed * kBytesPerListedChild : 0);
+    if (error == Error::kTooLarge || (bytes > bytes_max && op.ops.size() > 1)) {
       reply_->reads.clear();
       reply_->message = "the combined results are too large; split the multiRead into smaller ones";
       return Error::kTooLarge;
     }
   }
+  if (op.sets_watches) WatchParts(op);
   return Error::kOk;
+}
+
+// After all its reads, so that a refused multiRead leaves no watch.
+void Reader::WatchParts(const MultiRead& op) {
+  for (size_t i = 0; i < op.ops.size(); ++i) {
+    const ReadOp& one = op.ops[i];
+    if (!HasWatchFlag(one)) continue;
+    const std::string& path = PathOfRead(one);
+    const ErrorCode error = reply_->reads[i].error;
+    if (error == ErrorCode::kOk) {
+      WatchFound(path, std::holds_alternative<GetChildren>(one) ? WatchKind::kChildren : WatchKind::kData);
+    } else if (error == ToErrorCode(Error::kNoNode) && std::holds_alternative<Exists>(one)) {
+      Watch(WatchName(path), WatchKind::kExists);
+    }
+  }
 }
 
 // Of the own session without a look at ACLs (11.10): what it created it knows. Of others only what the caller may list.
@@ -300,21 +383,37 @@ std::optional<Due> ChangedSince(const WatchSet& set, const ReadContext& context)
 size_t BytesOfReply(const Reply& reply) {
   size_t bytes = reply.data ? reply.data->size() : 0;
   for (const std::string& child : reply.children) bytes += child.size() + sizeof(uint32_t);
+  for (const ListEntry& entry : reply.entries) bytes += entry.name.size() + (entry.data ? entry.data->size() : 0);
   for (const access::AclEntry& entry : reply.acl) bytes += entry.scheme.size() + entry.id.size() + sizeof(uint32_t);
   return bytes;
 }
 
-bool SetsWatch(const Operation& operation) {
+size_t WatchesAskedBy(const Operation& operation) {
   return std::visit(
-      [](const auto& op) {
+      []<typename Op>(const Op& op) -> size_t {
         if constexpr (requires { op.watch; }) {
-          return op.watch;
+          return op.watch ? 1 : 0;
+        } else if constexpr (std::is_same_v<Op, MultiRead>) {
+          return op.sets_watches ? static_cast<size_t>(std::count_if(op.ops.begin(), op.ops.end(), HasWatchFlag)) : 0;
+        } else if constexpr (std::is_same_v<Op, SetWatches>) {
+          return op.watches.size();
         } else {
-          using Op = std::decay_t<decltype(op)>;
-          return std::is_same_v<Op, AddWatch> || std::is_same_v<Op, SetWatches>;
+          return std::is_same_v<Op, AddWatch> ? 1 : 0;
         }
       },
       operation);
+}
+
+void ForEachWatchedPath(const Operation& operation, absl::FunctionRef<void(std::string_view)> visit) {
+  const auto* multi = std::get_if<MultiRead>(&operation);
+  if (multi == nullptr) return visit(PathOf(operation));
+  for (const ReadOp& op : multi->ops) {
+    if (HasWatchFlag(op)) visit(PathOfRead(op));
+  }
+}
+
+bool SetsWatch(const Operation& operation) {
+  return WatchesAskedBy(operation) > 0 || std::holds_alternative<SetWatches>(operation);
 }
 
 bool ExecuteRead(const Operation& operation, const ReadContext& context, Reply* reply) {
@@ -324,19 +423,16 @@ bool ExecuteRead(const Operation& operation, const ReadContext& context, Reply* 
   return reader.watch_set();
 }
 
-bool RearmWatches(absl::Span<const WatchSet> sets, const ReadContext& context, size_t table_bytes_max,
-                  std::vector<Notification>* fired) {
+void RearmWatches(absl::Span<const WatchSet> sets, const ReadContext& context, std::vector<Notification>* fired) {
   const Zxid applied = context.state_machine->last_zxid();
   for (const WatchSet& set : sets) {
     if (!context.lenient_paths && !tree::IsValidPath(set.path)) continue;
     if (std::optional<Due> due = ChangedSince(set, context)) {
       if (due->told) fired->push_back({due->type, AsUtf8(set.path), applied, statemachine::Cursor::kAll});
     } else {
-      if (context.watches->memory_bytes() >= table_bytes_max) return false;
       context.watches->Add(context.watcher, WatchName(set.path), set.kind);
     }
   }
-  return true;
 }
 
 }  // namespace synod::service

@@ -105,7 +105,7 @@ struct GetChildren {
   // ClickHouse Keeper's extensions. Each needs READ on every child, or the whole read fails with kNoAuth.
   ChildFilter filter = ChildFilter::kAll;
   bool child_stats = false;
-  bool child_data = false;
+  bool child_data = false;  // null data is given as empty
 
   static constexpr RequestTraits kTraits{"getChildren", ResultKind::kWholeList};
   size_t Bytes() const { return path.size(); }

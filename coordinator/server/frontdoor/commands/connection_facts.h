@@ -25,7 +25,7 @@ struct ConnectionFacts {
   std::string_view last_operation;  // "NA", "SESS", "PING", "CREA", ...
   int64_t established_wall_ms = 0;
   absl::Duration session_timeout;
-  int32_t last_xid = -1;
+  int64_t last_xid = -1;
   Zxid last_zxid;                // -1 (as in ZooKeeper): no reply yet
   absl::Duration last_response;  // by the monotonic clock
   absl::Duration last_latency;

@@ -35,10 +35,9 @@ bool ReadsTree(const service::Operation& operation) {
 }
 
 // What failed on the way to an outcome has no number in ZooKeeper: the client is to learn nothing but that the
-// connection was lost.
+// connection was lost. A refused watch is a SystemError instead, because the client must keep its other watches (L14).
 bool LosesConnection(service::ErrorCode error) {
-  return error == service::ErrorCode::kNoQuorum || error == service::ErrorCode::kOverloaded ||
-         error == service::ErrorCode::kInternal;
+  return error == service::ErrorCode::kNoQuorum || error == service::ErrorCode::kInternal;
 }
 
 }  // namespace
@@ -92,10 +91,10 @@ bool ClientSession::Take(std::string_view bytes) {
 size_t ClientSession::FrameBytes(std::string_view bytes) const {
   if (bytes.size() < kLengthBytes) return kLengthBytes;
   int32_t length = LoadBigEndian<int32_t>(bytes.data());
-  size_t max = phase_ == Phase::kFresh ? kConnectRequestBytesMax : options_->frame_bytes_max;
+  size_t max = phase_ == Phase::kFresh ? kConnectRequestBytesMax : frame_bytes_max();
   if (!authenticated_) max = std::min(max, kUnauthenticatedFrameBytesMax);
   if (length < 0 || static_cast<size_t>(length) > max) return kLengthBytes;
-  return kLengthBytes + static_cast<size_t>(length);
+  return kLengthBytes + static_cast<size_t>(length) + (phase_ == Phase::kFresh ? UncountedConnectBytes(bytes) : 0);
 }
 
 // Moves from `bytes` what the frame that held_ begins with lacks. False: it is still cut, and `bytes` is empty.
@@ -163,7 +162,7 @@ void ClientSession::TakeOddFrame(std::string_view length) {
     SLOG_WARN_LIMITED(
         "closing the connection of session 0x{:x} from {}: a request of {} bytes exceeds the limit of {} "
         "(jute.maxbuffer)",
-        static_cast<uint64_t>(session_.value()), address_, claimed, options_->frame_bytes_max);
+        static_cast<uint64_t>(session_.value()), address_, claimed, frame_bytes_max());
   }
   Finish();
 }
@@ -175,6 +174,12 @@ void ClientSession::TakeConnect(std::string_view payload) {
     return Finish();
   }
   ++received_;
+  if (const std::string_view problem = UnsupportedHandshake(*frame, options_->keeper); !problem.empty()) {
+    SLOG_WARN_LIMITED("refused the connection from {}: {}", address_, problem);
+    EncodeRefused(frame->has_read_only, Out());  // ClickHouse reports its version 0 as unexpected
+    return Finish();
+  }
+  keeper_.OnConnect(*frame, options_->keeper);
   frame->request.credentials = service::CertificateCredentials(options_->policy, host_->CertificateSubject());
   if (const std::vector<service::Credential>& certificate = frame->request.credentials; !certificate.empty()) {
     NoteAdministrator(certificate);
@@ -199,7 +204,8 @@ void ClientSession::TakeConnect(std::string_view payload) {
 
 // False: it is not even a request.
 bool ClientSession::TakeRequest(std::string_view payload) {
-  std::optional<DecodedRequest> decoded = DecodeRequest(payload);
+  const auto decode = payload.size() > options_->frame_bytes_max ? DecodeOversizedRequest : DecodeRequest;
+  std::optional<DecodedRequest> decoded = decode(payload, keeper_.dialect());
   if (!decoded) return false;
   if (reconfig_ && decoded->kind != DecodedRequest::Kind::kPing) {
     DeferRequest(payload);
@@ -222,7 +228,11 @@ bool ClientSession::TakeRequest(std::string_view payload) {
     if (!certificate.empty()) auth->credential = certificate.front();
   }
   if (!authenticated_) EnforceAuthentication(&*decoded);
-  if (const auto* auth = std::get_if<service::Authenticate>(&decoded->operation)) NoteAdministrator({auth->credential});
+  keeper_.OnRequest(service_->state(), &*decoded);
+  if (const auto* auth = std::get_if<service::Authenticate>(&decoded->operation)) {
+    NoteAdministrator({auth->credential});
+    authenticating_ = true;
+  }
   if (decoded->shape.more && decoded->shape.more->reconfig) reconfig_ = std::make_unique<Reconfig>();
   // What is pipelined behind it gets no reply (11.13).
   bool last = (decoded->shape.more && decoded->shape.more->close_after) || decoded->shape.op == OpCode::kCloseSession;
@@ -236,13 +246,11 @@ bool ClientSession::TakeRequest(std::string_view payload) {
   return true;
 }
 
-// 7.4. A credential that may prove enough is waited for: clients send their requests right behind it.
+// 7.4.
 void ClientSession::EnforceAuthentication(DecodedRequest* request) {
   if (const auto* auth = std::get_if<service::Authenticate>(&request->operation)) {
     const std::optional<access::IdentitySet> proved = service::Prove(auth->credential);
-    if (!proved || !options_->policy.Accepts(*proved)) return;
-    authenticating_ = true;
-    proof_position_ = shapes_.end_position();
+    proving_ = proved && options_->policy.Accepts(*proved);
     return;
   }
   const std::string opcode = std::to_string(static_cast<int32_t>(request->shape.op));
@@ -367,7 +375,7 @@ void ClientSession::OnConnected(const service::ConnectResult& result) {
   session_ = result.session;
   timeout_ = result.timeout;
   size_t before = output_.size();
-  EncodeConnected(result, has_read_only_, Out());
+  EncodeConnected(result, has_read_only_, Out(), keeper_.dialect());
   CountReply({0, OpCode::kCreateSession, nullptr}, taken_, result.zxid, output_.size() - before);
   Appended(before);
   host_->InputWanted();
@@ -375,24 +383,26 @@ void ClientSession::OnConnected(const service::ConnectResult& result) {
 
 void ClientSession::OnReply(service::Reply&& reply) {
   if (finished_) return;
-  bool proof = authenticating_ && shapes_.front_position() == proof_position_;
   if (sasl_) CompleteSaslReply(&reply);
   ShapeQueue::Item item = shapes_.Pop();
   const Shape& shape = item.shape;
   if (shape.more && shape.more->reconfig) return StartReconfig(std::move(item), reply.zxid);
+  if (shape.more && shape.more->keeper_znode)
+    AnswerKeeperZnode(options_->keeper, frame_bytes_max(), service_->state(), shape.more.get(), &reply);
   if (!(shape.more && shape.more->answer) && LosesConnection(reply.error)) return Finish();
   size_t before = output_.size();
   ErrorNumber error = ErrorOf(shape, reply);
   Zxid zxid = reply.zxid;
-  EncodeReply(shape, &reply, Out());
+  EncodeReply(shape, &reply, Out(), keeper_.dialect());
   CountReply(shape, item.since, zxid, output_.size() - before);
   Appended(before);
-  if (proof && error == ErrorNumber::kOk) {
-    authenticated_ = true;
+  if (shape.op == OpCode::kAuth && error == ErrorNumber::kOk) {
+    authenticated_ = authenticated_ || proving_;
     authenticating_ = false;
     host_->InputWanted();
   }
-  bool refused = shape.op == OpCode::kAuth && error != ErrorNumber::kOk;
+  bool login = shape.op == OpCode::kAuth || (shape.op == OpCode::kSasl && error != ErrorNumber::kMarshallingError);
+  bool refused = login && error != ErrorNumber::kOk;
   bool last = (shape.more && shape.more->close_after) || shape.op == OpCode::kCloseSession;
   if (refused || last) Finish();
 }
@@ -400,14 +410,14 @@ void ClientSession::OnReply(service::Reply&& reply) {
 void ClientSession::OnNotification(const service::Notification& notification) {
   if (finished_) return;
   size_t before = output_.size();
-  EncodeNotification(notification, Out());
+  EncodeNotification(notification, Out(), keeper_.dialect());
   Appended(before);
 }
 
 void ClientSession::OnPong(uint64_t, Zxid zxid) {
   if (finished_) return;
   size_t before = output_.size();
-  EncodePong(zxid, Out());
+  EncodePong(zxid, Out(), keeper_.dialect());
   Appended(before);
   // Without its latency: it waits for the next report to the leader (S6), which says nothing of how fast we are.
   last_op_ = OpCode::kPing;

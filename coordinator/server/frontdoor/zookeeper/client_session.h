@@ -15,6 +15,7 @@
 #include "coordinator/runtime/auth/exchange.h"
 #include "coordinator/server/frontdoor/commands/connection_facts.h"
 #include "coordinator/server/frontdoor/zookeeper/decode.h"
+#include "coordinator/server/frontdoor/zookeeper/keeper_discovery.h"
 #include "coordinator/server/frontdoor/zookeeper/shape_queue.h"
 #include "coordinator/server/service/connection.h"
 #include "coordinator/server/service/service.h"
@@ -33,6 +34,7 @@ struct ClientSessionOptions {
   // A request that it denies is answered with -124, and the connection is closed.
   access::Policy policy;
   std::shared_ptr<SaslServer> sasl = nullptr;  // null: a SASL request is answered with a null token
+  KeeperOptions keeper = {};
 };
 
 // What the sessions of one door share, one at a time: loop only, outlives them.
@@ -157,6 +159,7 @@ class ClientSession final : public service::Connection {
            authenticating_ || (sasl_ && sasl_->state != Sasl::State::kIdle) ||
            (reconfig_ && !reconfig_->answered && reconfig_->deferred.size() > options_->frame_bytes_max);
   }
+  size_t frame_bytes_max() const { return FrameBytesMax(options_->frame_bytes_max, keeper_.dialect()); }
   bool CompleteHeldFrame(std::string_view* bytes);
   void Hold(std::string_view bytes);
   size_t FrameBytes(std::string_view bytes) const;
@@ -169,8 +172,8 @@ class ClientSession final : public service::Connection {
   void DeferRequest(std::string_view payload);
   void StartReconfig(ShapeQueue::Item item, Zxid zxid);
   void AnswerReconfig(service::ReconfigureResult result);
-  void TakeSasl(int32_t xid, std::string_view payload);
-  void SubmitSaslStep(int32_t xid, auth::Step step);
+  void TakeSasl(int64_t xid, std::string_view payload);
+  void SubmitSaslStep(int64_t xid, auth::Step step);
   void CompleteSaslReply(service::Reply* reply);
   void RecordSaslLogin(const auth::Step& step);
   void SubmitBatch();
@@ -194,12 +197,13 @@ class ClientSession final : public service::Connection {
   bool output_paused_ = false;   // by its reader
   bool stopped_ = false;         // held_ was left because of Blocked()
   bool authenticated_ = true;    // or nothing is enforced
-  bool authenticating_ = false;  // the request at proof_position_ decides; what is behind it waits
+  bool authenticating_ = false;  // an auth packet is unanswered; what follows it is executed only if it succeeds
+  bool proving_ = false;         // that packet has an identity that the policy accepts
   bool administrator_ = false;   // by this server's policy (A13)
+  KeeperDiscovery keeper_;
   uint16_t port_;
-  uint16_t batch_max_;           // requests of one Submit
-  uint32_t proof_position_ = 0;  // in shapes_
-  service::ConnectionId id_;     // 0: the service does not know it (any more)
+  uint16_t batch_max_;        // requests of one Submit
+  service::ConnectionId id_;  // 0: the service does not know it (any more)
   std::string address_;
 
   std::string held_;    // bytes not dealt with: a cut frame, or whole ones while blocked
@@ -217,7 +221,7 @@ class ClientSession final : public service::Connection {
   SessionId session_;
   absl::Duration timeout_;
   OpCode last_op_ = OpCode::kError;  // kError: none
-  int32_t last_xid_ = -1;
+  int64_t last_xid_ = -1;
   Zxid last_zxid_ = Zxid(-1);
   uint64_t received_ = 0;
   uint64_t packets_sent_ = 0;

@@ -71,7 +71,7 @@ void ClientSession::AnswerReconfig(service::ReconfigureResult result) {
   reply.data = std::move(result.config);
   reply.stat = result.stat;
   const size_t before = output_.size();
-  EncodeReply(item.shape, &reply, Out());
+  EncodeReply(item.shape, &reply, Out(), keeper_.dialect());
   CountReply(item.shape, item.since, result.zxid, output_.size() - before);
   Appended(before);
   reconfig_->answered = true;

@@ -20,14 +20,14 @@ constexpr size_t kShownUserBytesMax = 256;
 
 }  // namespace
 
-void ClientSession::TakeSasl(int32_t xid, std::string_view payload) {
+void ClientSession::TakeSasl(int64_t xid, std::string_view payload) {
   SaslServer& server = *options_->sasl;
   if (sasl_ == nullptr) {
     sasl_ = std::make_unique<Sasl>();
     sasl_->exchange = server.login.server->Begin({});
   }
   sasl_->state = Sasl::State::kComputing;
-  const std::string_view token = JuteReader(payload.substr(kRequestHeaderBytes)).String();
+  const std::string_view token = JuteReader(payload.substr(RequestHeaderBytes(keeper_.dialect()))).String();
   if (token.size() > kSaslTokenBytesMax) {
     SLOG_WARN_LIMITED("closing the connection from {}: a SASL token of {} bytes exceeds the limit of {}", address_,
                       token.size(), kSaslTokenBytesMax);
@@ -42,7 +42,7 @@ void ClientSession::TakeSasl(int32_t xid, std::string_view payload) {
   Finish();
 }
 
-void ClientSession::SubmitSaslStep(int32_t xid, auth::Step step) {
+void ClientSession::SubmitSaslStep(int64_t xid, auth::Step step) {
   if (finished_) return;
   const access::Policy& policy = options_->policy;
   if (step.state == auth::Step::State::kSucceeded) {

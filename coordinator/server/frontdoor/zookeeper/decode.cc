@@ -2,6 +2,7 @@
 
 #include <iterator>
 #include <utility>
+#include <variant>
 
 #include "absl/time/time.h"
 #include "coordinator/base/utf8.h"
@@ -13,6 +14,8 @@ namespace {
 
 using service::Operation;
 using service::WatchKind;
+
+constexpr int32_t kClickHouseConnectLength = 45;
 
 Shape::More* More(Shape* shape) {
   if (!shape->more) shape->more = std::make_unique<Shape::More>();
@@ -145,8 +148,21 @@ ErrorNumber ReadSasl(JuteReader* in, DecodedRequest* out) {
   return Judge(*in);
 }
 
+// kUnimplemented: it is none of Keeper's either.
+ErrorNumber DecodeKeeperOperation(Dialect dialect, JuteReader* in, DecodedRequest* out) {
+  const OpCode op = out->shape.op;
+  // ZooKeeper takes a check only in a multi.
+  if (!dialect.keeper_opcodes || (op == OpCode::kCheck && !dialect.keeper_client)) return ErrorNumber::kUnimplemented;
+  if (op == OpCode::kFilteredList || op == OpCode::kListWithStatsAndData)
+    return ReadGetChildren(op, in, &out->operation.emplace<service::GetChildren>());
+  service::TreeOp write;
+  const ErrorNumber error = ReadKeeperWrite(op, /*in_multi=*/false, in, &write);
+  std::visit([out](auto& one) { out->operation = std::move(one); }, write);
+  return error;
+}
+
 // kOk: `out` is as it shall be. Other numbers: the answer.
-ErrorNumber DecodeRareOperation(JuteReader* in, DecodedRequest* out) {
+ErrorNumber DecodeRareOperation(Dialect dialect, JuteReader* in, DecodedRequest* out) {
   Operation* operation = &out->operation;
   switch (out->shape.op) {
     case OpCode::kPing:
@@ -181,11 +197,11 @@ ErrorNumber DecodeRareOperation(JuteReader* in, DecodedRequest* out) {
     case OpCode::kGetAllChildrenNumber:
       return ReadPath(in, &operation->emplace<service::CountDescendants>().path);
     default:
-      return ErrorNumber::kUnimplemented;
+      return DecodeKeeperOperation(dialect, in, out);
   }
 }
 
-ErrorNumber DecodeOperation(JuteReader* in, DecodedRequest* out) {
+ErrorNumber DecodeOperation(Dialect dialect, JuteReader* in, DecodedRequest* out) {
   Operation* operation = &out->operation;
   switch (out->shape.op) {
     case OpCode::kCreate:
@@ -200,9 +216,9 @@ ErrorNumber DecodeOperation(JuteReader* in, DecodedRequest* out) {
     case OpCode::kSetAcl:
       return ReadSetAcl(in, &operation->emplace<service::SetAclOp>());
     case OpCode::kMulti:
-      return ReadMulti(in, out);
+      return ReadMulti(dialect, in, out);
     case OpCode::kMultiRead:
-      return ReadMultiRead(in, out);
+      return ReadMultiRead(dialect, in, out);
     case OpCode::kExists: {
       auto& read = operation->emplace<service::Exists>();
       return ReadPathAndWatch(in, &read.path, &read.watch);
@@ -212,25 +228,33 @@ ErrorNumber DecodeOperation(JuteReader* in, DecodedRequest* out) {
       return ReadPathAndWatch(in, &read.path, &read.watch);
     }
     case OpCode::kGetChildren:
-    case OpCode::kGetChildren2: {
-      auto& read = operation->emplace<service::GetChildren>();
-      read.with_stat = out->shape.op == OpCode::kGetChildren2;
-      return ReadPathAndWatch(in, &read.path, &read.watch);
-    }
+    case OpCode::kGetChildren2:
+      return ReadGetChildren(out->shape.op, in, &operation->emplace<service::GetChildren>());
     case OpCode::kGetAcl:
       return ReadPath(in, &operation->emplace<service::GetAcl>().path);
     default:
-      return DecodeRareOperation(in, out);
+      return DecodeRareOperation(dialect, in, out);
   }
 }
 
 }  // namespace
 
+size_t UncountedConnectBytes(std::string_view frame) {
+  JuteReader in(frame);
+  if (in.Int() != kClickHouseConnectLength) return 0;
+  const int32_t version = in.Int();
+  if (version == kXid64Version) return 1;
+  return version == kTracingVersion ? 2 : 0;
+}
+
 std::optional<ConnectFrame> DecodeConnect(std::string_view payload) {
   if (payload.size() > kConnectRequestBytesMax) return std::nullopt;
   JuteReader in(payload);
   ConnectFrame frame;
-  in.Int();  // the protocol's version: there is one
+  const int32_t version = in.Int();
+  frame.tracing = version == kTracingVersion;
+  frame.xid64 = frame.tracing ? in.Bool() : version == kXid64Version;
+  frame.compression = frame.tracing || frame.xid64 ? in.Bool() : version == kCompressionVersion;
   frame.request.last_zxid = Zxid(in.Long());
   frame.request.timeout = absl::Milliseconds(in.Int());
   frame.request.session = SessionId(in.Long());
@@ -241,18 +265,29 @@ std::optional<ConnectFrame> DecodeConnect(std::string_view payload) {
   return frame;
 }
 
-std::optional<DecodedRequest> DecodeRequest(std::string_view payload) {
-  if (payload.size() < kRequestHeaderBytes) return std::nullopt;
+std::optional<DecodedRequest> DecodeRequest(std::string_view payload, Dialect dialect) {
+  if (payload.size() < RequestHeaderBytes(dialect)) return std::nullopt;
   JuteReader in(payload);
   std::optional<DecodedRequest> out(std::in_place);
-  out->shape.xid = in.Int();
+  out->shape.xid = dialect.xid64 ? in.Long() : in.Int();
   out->shape.op = static_cast<OpCode>(in.Int());
-  const ErrorNumber error = DecodeOperation(&in, &*out);
+  const ErrorNumber error = DecodeOperation(dialect, &in, &*out);
   if (error != ErrorNumber::kOk) {
     AnswerWith(error, &*out);
     // ZooKeeper closes for an unknown operation, and for an auth packet that it cannot read.
     out->shape.more->close_after = error == ErrorNumber::kUnimplemented || out->shape.op == OpCode::kAuth;
   }
+  return out;
+}
+
+std::optional<DecodedRequest> DecodeOversizedRequest(std::string_view payload, Dialect dialect) {
+  std::optional<DecodedRequest> out = DecodeRequest(payload.substr(0, RequestHeaderBytes(dialect)), dialect);
+  if (!out || out->kind == DecodedRequest::Kind::kPing) return out;
+  if (out->shape.op == OpCode::kMultiRead) {
+    out = DecodeRequest(payload, dialect);
+    if (out && out->shape.more->parts.size() <= kKeeperReadsMax) return out;
+  }
+  if (out) AnswerWith(ErrorNumber::kBadArguments, &*out);
   return out;
 }
 

@@ -21,7 +21,7 @@ MultiHeader ReadHeader(JuteReader* in) {
 }
 
 // Adds the operation whose record follows a header of that type. `answered_as`: its type in the reply.
-ErrorNumber ReadPart(OpCode type, JuteReader* in, std::vector<TreeOp>* ops, OpCode* answered_as) {
+ErrorNumber ReadPart(OpCode type, Dialect dialect, JuteReader* in, std::vector<TreeOp>* ops, OpCode* answered_as) {
   *answered_as = type;
   switch (type) {
     case OpCode::kCreate:
@@ -41,26 +41,39 @@ ErrorNumber ReadPart(OpCode type, JuteReader* in, std::vector<TreeOp>* ops, OpCo
       return ReadSetData(in, &std::get<service::SetDataOp>(ops->emplace_back(std::in_place_type<service::SetDataOp>)));
     case OpCode::kCheck:
       return ReadCheck(in, &std::get<service::CheckOp>(ops->emplace_back(std::in_place_type<service::CheckOp>)));
+    default: {
+      if (!dialect.keeper_opcodes) return ErrorNumber::kMarshallingError;
+      const ErrorNumber error = ReadKeeperWrite(type, /*in_multi=*/true, in, &ops->emplace_back());
+      return error == ErrorNumber::kUnimplemented ? ErrorNumber::kMarshallingError : error;
+    }
+  }
+}
+
+ErrorNumber ReadReadPart(OpCode type, Dialect dialect, JuteReader* in, std::vector<service::ReadOp>* ops) {
+  if (!dialect.keeper_client && type != OpCode::kGetData && type != OpCode::kGetChildren)
+    return ErrorNumber::kMarshallingError;
+  switch (type) {
+    case OpCode::kExists: {
+      auto& read = ops->emplace_back().emplace<service::Exists>();
+      return ReadPathAndWatch(in, &read.path, &read.watch);
+    }
+    case OpCode::kGetData: {
+      auto& read = ops->emplace_back().emplace<service::GetData>();
+      return ReadPathAndWatch(in, &read.path, &read.watch);
+    }
+    case OpCode::kGetChildren:
+    case OpCode::kGetChildren2:
+    case OpCode::kFilteredList:
+    case OpCode::kListWithStatsAndData:
+      return ReadGetChildren(type, in, &ops->emplace_back().emplace<service::GetChildren>());
     default:
       return ErrorNumber::kMarshallingError;
   }
 }
 
-ErrorNumber ReadReadPart(OpCode type, JuteReader* in, std::vector<service::ReadOp>* ops) {
-  if (type == OpCode::kGetData) {
-    auto& read = std::get<service::GetData>(ops->emplace_back(std::in_place_type<service::GetData>));
-    return ReadPathAndWatch(in, &read.path, &read.watch);
-  }
-  if (type == OpCode::kGetChildren) {
-    auto& read = std::get<service::GetChildren>(ops->emplace_back(std::in_place_type<service::GetChildren>));
-    return ReadPathAndWatch(in, &read.path, &read.watch);
-  }
-  return ErrorNumber::kMarshallingError;
-}
-
 }  // namespace
 
-ErrorNumber ReadMulti(JuteReader* in, DecodedRequest* out) {
+ErrorNumber ReadMulti(Dialect dialect, JuteReader* in, DecodedRequest* out) {
   std::vector<TreeOp>& ops = out->operation.emplace<service::MultiOp>().ops;
   std::vector<OpCode>& parts = (out->shape.more = std::make_unique<Shape::More>())->parts;
   for (;;) {
@@ -68,21 +81,22 @@ ErrorNumber ReadMulti(JuteReader* in, DecodedRequest* out) {
     if (!in->ok()) return ErrorNumber::kMarshallingError;
     if (header.done) return ErrorNumber::kOk;
     if (ops.size() == statemachine::kMaxLargeMultiOps) return ErrorNumber::kBadArguments;
-    const ErrorNumber error = ReadPart(header.type, in, &ops, &parts.emplace_back());
+    const ErrorNumber error = ReadPart(header.type, dialect, in, &ops, &parts.emplace_back());
     if (error != ErrorNumber::kOk) return error;
   }
 }
 
-ErrorNumber ReadMultiRead(JuteReader* in, DecodedRequest* out) {
+ErrorNumber ReadMultiRead(Dialect dialect, JuteReader* in, DecodedRequest* out) {
   auto& multi = out->operation.emplace<service::MultiRead>();
   multi.large = true;
+  multi.sets_watches = dialect.keeper_client;
   std::vector<OpCode>& parts = (out->shape.more = std::make_unique<Shape::More>())->parts;
   for (;;) {
     const MultiHeader header = ReadHeader(in);
     if (!in->ok()) return ErrorNumber::kMarshallingError;
     if (header.done) return ErrorNumber::kOk;
     parts.push_back(header.type);
-    const ErrorNumber error = ReadReadPart(header.type, in, &multi.ops);
+    const ErrorNumber error = ReadReadPart(header.type, dialect, in, &multi.ops);
     if (error != ErrorNumber::kOk) return error;
   }
 }

@@ -56,6 +56,30 @@ service::NodeData ReadData(JuteReader* in) {
   return data ? service::NodeData(std::in_place, *data) : std::nullopt;
 }
 
+tree::Stat ReadStat(JuteReader* in) {
+  tree::Stat stat;
+  stat.czxid = Zxid(in->Long());
+  stat.mzxid = Zxid(in->Long());
+  stat.ctime_ms = in->Long();
+  stat.mtime_ms = in->Long();
+  stat.version = in->Int();
+  stat.cversion = in->Int();
+  stat.aversion = in->Int();
+  stat.ephemeral_owner = SessionId(in->Long());
+  stat.data_length = in->Int();
+  stat.num_children = in->Int();
+  stat.pzxid = Zxid(in->Long());
+  return stat;
+}
+
+// A null path is a bad argument, as the empty one is.
+template <typename Op>
+ErrorNumber ReadPathAndVersion(JuteReader* in, Op* out) {
+  out->path = in->String();
+  out->version = in->Int();
+  return Judge(*in);
+}
+
 }  // namespace
 
 ErrorNumber ReadCreate(OpCode op, bool in_multi, JuteReader* in, service::CreateOp* out) {
@@ -105,10 +129,51 @@ ErrorNumber ReadSetAcl(JuteReader* in, service::SetAclOp* out) {
   return Judge(*in);
 }
 
-ErrorNumber ReadCheck(JuteReader* in, service::CheckOp* out) {
-  out->path = in->String();
-  out->version = in->Int();
-  return Judge(*in);
+ErrorNumber ReadCheck(JuteReader* in, service::CheckOp* out) { return ReadPathAndVersion(in, out); }
+
+ErrorNumber ReadKeeperWrite(OpCode op, bool in_multi, JuteReader* in, service::TreeOp* out) {
+  switch (op) {
+    case OpCode::kCheck:
+      return ReadCheck(in, &out->emplace<service::CheckOp>());
+    case OpCode::kCheckNotExists:
+      return ReadPathAndVersion(in, &out->emplace<service::CheckNotExistsOp>());
+    case OpCode::kTryRemove:
+      return ReadPathAndVersion(in, &out->emplace<service::TryRemoveOp>());
+    case OpCode::kCreateIfNotExists: {
+      auto& create = out->emplace<service::CreateOp>();
+      create.on_existing = service::OnExisting::kKeep;
+      return ReadCreate(OpCode::kCreate, in_multi, in, &create);
+    }
+    case OpCode::kRemoveRecursive: {
+      auto& remove = out->emplace<service::RemoveRecursiveOp>();
+      remove.path = in->String();
+      remove.max_nodes = static_cast<uint32_t>(in->Int());
+      return Judge(*in);
+    }
+    case OpCode::kCheckStat: {
+      auto& check = out->emplace<service::CheckStatOp>();
+      ReadPathAndVersion(in, &check);
+      check.stat = ReadStat(in);
+      return Judge(*in);
+    }
+    default:
+      return ErrorNumber::kUnimplemented;
+  }
+}
+
+ErrorNumber ReadGetChildren(OpCode op, JuteReader* in, service::GetChildren* out) {
+  out->with_stat = op != OpCode::kGetChildren;
+  const ErrorNumber error = ReadPathAndWatch(in, &out->path, &out->watch);
+  if (error != ErrorNumber::kOk || op == OpCode::kGetChildren || op == OpCode::kGetChildren2) return error;
+  const uint8_t filter = in->Byte();
+  if (op == OpCode::kListWithStatsAndData) {
+    out->child_stats = in->Bool();
+    out->child_data = in->Bool();
+  }
+  if (!in->ok()) return ErrorNumber::kMarshallingError;
+  if (filter > static_cast<uint8_t>(service::ChildFilter::kEphemeral)) return ErrorNumber::kBadArguments;
+  out->filter = static_cast<service::ChildFilter>(filter);
+  return ErrorNumber::kOk;
 }
 
 ErrorNumber ReadPathAndWatch(JuteReader* in, std::string* path, bool* watch) {

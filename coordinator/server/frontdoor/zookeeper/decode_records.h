@@ -26,13 +26,17 @@ ErrorNumber ReadDelete(JuteReader* in, service::DeleteOp* out);
 ErrorNumber ReadSetData(JuteReader* in, service::SetDataOp* out);
 ErrorNumber ReadSetAcl(JuteReader* in, service::SetAclOp* out);
 ErrorNumber ReadCheck(JuteReader* in, service::CheckOp* out);
+// Keeper's writes (501 to 505), and check. kUnimplemented: `op` is none of them.
+ErrorNumber ReadKeeperWrite(OpCode op, bool in_multi, JuteReader* in, service::TreeOp* out);
+// `op`: getChildren, getChildren2, or one of Keeper's two lists. kBadArguments: an unknown filter.
+ErrorNumber ReadGetChildren(OpCode op, JuteReader* in, service::GetChildren* out);
 // getData, getChildren, exists and their like.
 ErrorNumber ReadPathAndWatch(JuteReader* in, std::string* path, bool* watch);
 ErrorNumber ReadPath(JuteReader* in, std::string* path);
 
 // decode_multi.cc: sections 12.1 and 12.5. kMarshallingError: a list of mixed or unknown operations, or one that does
 // not decode. kBadArguments: a multi with more than kMaxLargeMultiOps operations.
-ErrorNumber ReadMulti(JuteReader* in, DecodedRequest* out);
-ErrorNumber ReadMultiRead(JuteReader* in, DecodedRequest* out);
+ErrorNumber ReadMulti(Dialect dialect, JuteReader* in, DecodedRequest* out);
+ErrorNumber ReadMultiRead(Dialect dialect, JuteReader* in, DecodedRequest* out);
 
 }  // namespace synod::frontdoor::zookeeper

@@ -22,14 +22,15 @@ int32_t ToInt(int64_t value) {
 }
 
 // A frame's length, to be known at EndFrame, and a reply's header, in one piece. Returns what EndFrame takes.
-size_t BeginReply(int32_t xid, Zxid zxid, ErrorNumber error, std::string* out) {
+size_t BeginReply(int64_t xid, Zxid zxid, ErrorNumber error, Dialect dialect, std::string* out) {
+  constexpr size_t kWideHeaderBytes = kReplyHeaderBytes + sizeof(int32_t);
   const size_t begin = out->size();
-  char bytes[sizeof(int32_t) + kReplyHeaderBytes];
-  char* to = StoreBigEndian(static_cast<int32_t>(kReplyHeaderBytes), bytes);
-  to = StoreBigEndian(xid, to);
+  char bytes[sizeof(int32_t) + kWideHeaderBytes];
+  char* to = StoreBigEndian(static_cast<int32_t>(dialect.xid64 ? kWideHeaderBytes : kReplyHeaderBytes), bytes);
+  to = dialect.xid64 ? StoreBigEndian(xid, to) : StoreBigEndian(static_cast<int32_t>(xid), to);
   to = StoreBigEndian(zxid.value(), to);
-  StoreBigEndian(static_cast<int32_t>(error), to);
-  out->append(bytes, sizeof bytes);
+  to = StoreBigEndian(static_cast<int32_t>(error), to);
+  out->append(bytes, static_cast<size_t>(to - bytes));
   return begin;
 }
 
@@ -70,6 +71,42 @@ void AppendAcl(const access::Acl& acl, JuteWriter* writer) {
   }
 }
 
+// The names, the parent's Stat, and the children's Stats and data. A vector that was not asked for is empty.
+void AppendChildrenWithDetails(const service::Reply& reply, bool stats, bool data, std::string* out) {
+  JuteWriter writer(out);
+  const int32_t count = ToInt(static_cast<int64_t>(reply.entries.size()));
+  writer.Int(count);
+  for (const service::ListEntry& entry : reply.entries) writer.String(entry.name);
+  AppendStat(reply.stat, out);
+  writer.Int(stats ? count : 0);
+  if (stats) {
+    for (const service::ListEntry& entry : reply.entries) AppendStat(entry.stat, out);
+  }
+  writer.Int(data ? count : 0);
+  if (data) {
+    for (const service::ListEntry& entry : reply.entries) writer.Buffer(entry.data);
+  }
+}
+
+// The reads that can be part of a multiRead, and reconfig, which is answered like getData.
+void AppendRead(OpCode op, const service::Reply& reply, std::string* out) {
+  JuteWriter writer(out);
+  if (op == OpCode::kListWithStatsAndData && !reply.entries.empty()) {
+    const service::ListEntry& first = reply.entries.front();
+    return AppendChildrenWithDetails(reply, first.stat.has_value(), first.data.has_value(), out);
+  }
+  if (op == OpCode::kGetData || op == OpCode::kReconfig) {
+    writer.Buffer(reply.data);
+  } else if (op != OpCode::kExists) {
+    AppendStrings(reply.children, &writer);
+  }
+  if (op != OpCode::kGetChildren) AppendStat(reply.stat, out);
+  if (op == OpCode::kListWithStatsAndData) {
+    writer.Int(0);  // no Stats
+    writer.Int(0);  // no data
+  }
+}
+
 // ---- lists of operations ----
 
 void AppendPartHeader(OpCode type, bool done, int32_t error, JuteWriter* writer) {
@@ -88,7 +125,7 @@ void AppendPart(OpCode op, const service::OpResult& result, std::string* out) {
   JuteWriter writer(out);
   const bool with_stat = op == OpCode::kCreate2 || op == OpCode::kCreateContainer || op == OpCode::kCreateTtl;
   AppendPartHeader(with_stat ? OpCode::kCreate2 : op, /*done=*/false, 0, &writer);
-  if (with_stat || op == OpCode::kCreate) writer.String(result.path);
+  if (with_stat || op == OpCode::kCreate || op == OpCode::kCreateIfNotExists) writer.String(result.path);
   if (with_stat || op == OpCode::kSetData) AppendStat(result.stat, out);
 }
 
@@ -107,22 +144,18 @@ void AppendMulti(const std::vector<OpCode>& parts, const service::Reply& reply, 
 }
 
 // 12.5: each read stands alone.
-void AppendMultiRead(const std::vector<OpCode>& parts, const service::Reply& reply, std::string* out) {
+void AppendMultiRead(const std::vector<OpCode>& parts, const service::Reply& reply, Dialect dialect, std::string* out) {
   JuteWriter writer(out);
   SYNOD_CHECK_EQ(reply.reads.size(), parts.size());
   for (size_t i = 0; i < parts.size(); ++i) {
     const service::Reply& read = reply.reads[i];
-    if (read.error != service::ErrorCode::kOk) {
-      AppendFailedPart(ToNumber(read.error), &writer);
+    const ErrorNumber error = ToNumber(read.error);
+    if (error != ErrorNumber::kOk && !dialect.keeper_client) {
+      AppendFailedPart(error, &writer);
       continue;
     }
-    AppendPartHeader(parts[i], /*done=*/false, 0, &writer);
-    if (parts[i] == OpCode::kGetData) {
-      writer.Buffer(read.data);
-      AppendStat(read.stat, out);
-    } else {
-      AppendStrings(read.children, &writer);
-    }
+    AppendPartHeader(parts[i], /*done=*/false, static_cast<int32_t>(error), &writer);
+    if (error == ErrorNumber::kOk) AppendRead(parts[i], read, out);
   }
   AppendPartHeader(OpCode::kError, /*done=*/true, -1, &writer);
 }
@@ -142,7 +175,7 @@ void AppendIdentities(const access::IdentitySet& identities, JuteWriter* writer)
   }
 }
 
-void AppendRareBody(const Shape& shape, const service::Reply& reply, std::string* out) {
+void AppendRareBody(const Shape& shape, const service::Reply& reply, Dialect dialect, std::string* out) {
   JuteWriter writer(out);
   switch (shape.op) {
     case OpCode::kSync:
@@ -152,7 +185,7 @@ void AppendRareBody(const Shape& shape, const service::Reply& reply, std::string
       AppendMulti(PartsOf(shape), reply, out);
       break;
     case OpCode::kMultiRead:
-      AppendMultiRead(PartsOf(shape), reply, out);
+      AppendMultiRead(PartsOf(shape), reply, dialect, out);
       break;
     case OpCode::kSasl:
       writer.Buffer(reply.data);
@@ -174,10 +207,11 @@ void AppendRareBody(const Shape& shape, const service::Reply& reply, std::string
   }
 }
 
-void AppendBody(const Shape& shape, const service::Reply& reply, std::string* out) {
+void AppendBody(const Shape& shape, const service::Reply& reply, Dialect dialect, std::string* out) {
   JuteWriter writer(out);
   switch (shape.op) {
     case OpCode::kCreate:
+    case OpCode::kCreateIfNotExists:
       writer.String(reply.result.path);
       break;
     case OpCode::kCreate2:
@@ -191,35 +225,29 @@ void AppendBody(const Shape& shape, const service::Reply& reply, std::string* ou
       AppendStat(reply.result.stat, out);
       break;
     case OpCode::kExists:
-      AppendStat(reply.stat, out);
-      break;
     case OpCode::kGetData:
     case OpCode::kReconfig:
-      writer.Buffer(reply.data);
-      AppendStat(reply.stat, out);
+    case OpCode::kGetChildren:
+    case OpCode::kGetChildren2:
+    case OpCode::kFilteredList:
+    case OpCode::kListWithStatsAndData:
+      AppendRead(shape.op, reply, out);
       break;
     case OpCode::kGetAcl:
       AppendAcl(reply.acl, &writer);
       AppendStat(reply.stat, out);
       break;
-    case OpCode::kGetChildren:
-      AppendStrings(reply.children, &writer);
-      break;
-    case OpCode::kGetChildren2:
-      AppendStrings(reply.children, &writer);
-      AppendStat(reply.stat, out);
-      break;
     default:
-      AppendRareBody(shape, reply, out);
+      AppendRareBody(shape, reply, dialect, out);
       break;
   }
 }
 
-void EncodeConnectResponse(absl::Duration timeout, SessionId session, std::string_view password, bool has_read_only,
-                           bool read_only, std::string* out) {
+void EncodeConnectResponse(int32_t version, absl::Duration timeout, SessionId session, std::string_view password,
+                           bool has_read_only, bool read_only, std::string* out) {
   JuteWriter writer(out);
   const size_t frame = writer.BeginFrame();
-  writer.Int(0);  // the protocol's version
+  writer.Int(version);
   writer.Int(ToInt(absl::ToInt64Milliseconds(timeout)));
   writer.Long(session.value());
   // The C client reads 16 bytes whatever the length says.
@@ -232,34 +260,38 @@ void EncodeConnectResponse(absl::Duration timeout, SessionId session, std::strin
 
 }  // namespace
 
-void EncodeConnected(const service::ConnectResult& result, bool has_read_only, std::string* out) {
-  EncodeConnectResponse(result.timeout, result.session, result.password, has_read_only, result.read_only, out);
+void EncodeConnected(const service::ConnectResult& result, bool has_read_only, std::string* out, Dialect dialect) {
+  EncodeConnectResponse(dialect.xid64 ? kXid64Version : 0, result.timeout, result.session, result.password,
+                        has_read_only, result.read_only, out);
 }
 
 void EncodeRefused(bool has_read_only, std::string* out) {
-  EncodeConnectResponse(absl::ZeroDuration(), SessionId(0), {}, has_read_only, /*read_only=*/false, out);
+  EncodeConnectResponse(/*version=*/0, absl::ZeroDuration(), SessionId(0), {}, has_read_only, /*read_only=*/false, out);
 }
 
-void EncodeReply(const Shape& shape, service::Reply* reply, std::string* out) {
+void EncodeReply(const Shape& shape, service::Reply* reply, std::string* out, Dialect dialect) {
   ErrorNumber error = ErrorOf(shape, *reply);
   // 12.4: a multi that failed at one of its operations bears the numbers in its body.
   const bool answered = shape.more && shape.more->answer;
   if (shape.op == OpCode::kMulti && !answered && !reply->results.empty()) error = ErrorNumber::kOk;
   const bool out_of_band = shape.op == OpCode::kAuth || shape.op == OpCode::kSasl;
-  const size_t frame = BeginReply(shape.xid, out_of_band ? Zxid(0) : reply->zxid, error, out);
+  const size_t frame = BeginReply(shape.xid, out_of_band ? Zxid(0) : reply->zxid, error, dialect, out);
   // Java's client reads a token from every reply while it authenticates.
   const bool failed_login = shape.op == OpCode::kSasl && error != ErrorNumber::kMarshallingError;
   if (error != ErrorNumber::kOk && !failed_login) return;
-  AppendBody(shape, *reply, out);
+  AppendBody(shape, *reply, dialect, out);
   JuteWriter(out).EndFrame(frame);
 }
 
-void EncodePong(Zxid zxid, std::string* out) { BeginReply(kPingXid, zxid, ErrorNumber::kOk, out); }
+void EncodePong(Zxid zxid, std::string* out, Dialect dialect) {
+  BeginReply(kPingXid, zxid, ErrorNumber::kOk, dialect, out);
+}
 
-void EncodeNotification(const service::Notification& notification, std::string* out) {
+void EncodeNotification(const service::Notification& notification, std::string* out, Dialect dialect) {
   SYNOD_CHECK(notification.type != service::NotificationType::kEventsLost);
   const bool missed = notification.ordinal == statemachine::Cursor::kAll;
-  const size_t frame = BeginReply(kNotificationXid, missed ? kNoZxid : notification.zxid, ErrorNumber::kOk, out);
+  const size_t frame =
+      BeginReply(kNotificationXid, missed ? kNoZxid : notification.zxid, ErrorNumber::kOk, dialect, out);
   JuteWriter writer(out);
   writer.Int(static_cast<int32_t>(notification.type));
   writer.Int(kSyncConnected);

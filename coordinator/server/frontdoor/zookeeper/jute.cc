@@ -15,9 +15,9 @@ bool JuteReader::Take(size_t bytes, std::string_view* out) {
   return true;
 }
 
-bool JuteReader::Bool() {
+uint8_t JuteReader::Byte() {
   std::string_view byte;
-  return Take(1, &byte) && byte[0] != 0;
+  return Take(1, &byte) ? static_cast<uint8_t>(byte[0]) : 0;
 }
 
 int32_t JuteReader::Int() {

@@ -14,7 +14,8 @@ class JuteReader {
  public:
   explicit JuteReader(std::string_view bytes) : rest_(bytes) {}
 
-  bool Bool();  // any byte but 0 is true
+  uint8_t Byte();
+  bool Bool() { return Byte() != 0; }
   int32_t Int();
   int64_t Long();
   // nullopt: null (length -1), which is not the same as empty. Any other negative length, or one beyond the rest,

@@ -14,9 +14,12 @@ std::string_view ShortName(OpCode op) {
     case OpCode::kCreate2:
     case OpCode::kCreateContainer:
     case OpCode::kCreateTtl:
+    case OpCode::kCreateIfNotExists:
       return "CREA";
     case OpCode::kDelete:
     case OpCode::kDeleteContainer:
+    case OpCode::kRemoveRecursive:
+    case OpCode::kTryRemove:
       return "DELE";
     case OpCode::kExists:
       return "EXIS";
@@ -30,6 +33,8 @@ std::string_view ShortName(OpCode op) {
       return "SETA";
     case OpCode::kGetChildren:
     case OpCode::kGetChildren2:
+    case OpCode::kFilteredList:
+    case OpCode::kListWithStatsAndData:
       return "GETC";
     case OpCode::kGetAllChildrenNumber:
       return "GETACN";
@@ -58,6 +63,8 @@ std::string_view ShortName(OpCode op) {
     case OpCode::kReconfig:
       return "RECO";
     case OpCode::kCheck:
+    case OpCode::kCheckNotExists:
+    case OpCode::kCheckStat:
       return "CHEC";
     case OpCode::kAuth:
     case OpCode::kSasl:

@@ -40,12 +40,34 @@ enum class OpCode : int32_t {
   kSetWatches2 = 105,
   kAddWatch = 106,
   kWhoAmI = 107,
+  // ClickHouse Keeper's extensions.
+  kFilteredList = 500,
+  kCheckNotExists = 501,
+  kCreateIfNotExists = 502,
+  kRemoveRecursive = 503,
+  kCheckStat = 504,
+  kTryRemove = 505,
+  kListWithStatsAndData = 506,
   kCreateSession = -10,
   kCloseSession = -11,
   kError = -1,  // in a multi's reply
 };
 // As `cons` shows the last operation: CREA, GETD and so on; "NA" for what has no name.
 std::string_view ShortName(OpCode op);
+
+// Which of ClickHouse Keeper's extensions apply to a connection. The default is ZooKeeper's protocol.
+struct Dialect {
+  bool keeper_opcodes = false;  // 500 to 506 are served, alone and in a multi
+  // The client takes us for Keeper. Its multiRead may have more kinds of reads and set watches, and a failed read is
+  // encoded in Keeper's way, which Java's client cannot read.
+  bool keeper_client = false;
+  bool xid64 = false;  // every xid has 64 bits
+};
+
+// Versions in the connect request that only ClickHouse sends. All others mean ZooKeeper's protocol.
+inline constexpr int32_t kCompressionVersion = 10;
+inline constexpr int32_t kXid64Version = 11;
+inline constexpr int32_t kTracingVersion = 12;
 
 enum class ErrorNumber : int32_t {
   kOk = 0,
