@@ -14,6 +14,7 @@
 #include "coordinator/cli/migration/import_quotas.h"
 #include "coordinator/cli/migration/node_writer.h"
 #include "coordinator/cli/migration/pruner.h"
+#include "coordinator/cli/migration/znode_tally.h"
 #include "coordinator/cli/migration/zookeeper_counters.h"
 #include "coordinator/cli/migration/zookeeper_peer.h"
 #include "coordinator/cli/progress.h"
@@ -61,18 +62,12 @@ std::string WhyStatWasRefused(const client::Stat& stat, const client::Error& ref
   return absl::StrCat("a version or counter above ", Grouped(kImportedSequenceMax), " needs the super user");
 }
 
-// Many znodes with one problem, for one warning.
-struct ZnodeTally {
-  uint64_t count = 0;
-  std::string first;
-
-  void Add(const std::string& text) {
-    if (count++ == 0) first = text;
-  }
-  void Tell(absl::string_view what, std::vector<std::string>* warnings) const {
-    if (count > 0) warnings->push_back(absl::StrCat(Grouped(count), " znodes ", what, "; the first is ", first));
-  }
-};
+// ClickHouse Keeper describes itself in /keeper, which no transaction has created. Any other /keeper is a user's.
+bool IsKeepersOwn(const PeerNode& node) {
+  if (node.path != "/keeper" || node.missing) return false;
+  const auto has = [&](const char* name) { return std::count(node.children.begin(), node.children.end(), name) > 0; };
+  return node.stat.czxid == 0 || (has("api_version") && has("feature_flags"));
+}
 
 // Reads the source twice. The first walk writes data and ACLs. The second sets versions, times and counters, which
 // creating the children would have moved, and compares.
@@ -149,7 +144,7 @@ class ZooKeeperImporter {
   std::vector<std::string> differences_;
   uint64_t counters_set_ = 0;
   ZnodeTally stat_refused_, kept_versions_, went_back_;
-  bool system_name_left_out_ = false;
+  bool system_name_left_out_ = false, keeper_left_out_ = false;
 };
 
 int ZooKeeperImporter::Interrupted() {
@@ -181,6 +176,7 @@ int ZooKeeperImporter::Walk(const std::function<int(std::vector<PeerNode>&)>& vi
       progress_->Wipe();
       return env_.Refuse(o_.hosts + ": the chroot does not exist in ZooKeeper");
     }
+    if (ZooKeeperChroot(o_.hosts).empty() && std::erase_if(*nodes, IsKeepersOwn) > 0) keeper_left_out_ = true;
     std::vector<PeerNode> wanted;
     for (PeerNode& node : *nodes) {
       source_zxid_ = std::max({source_zxid_, node.stat.mzxid, node.stat.pzxid});
@@ -442,6 +438,7 @@ int ZooKeeperImporter::Report() {
   }
   if (writer_.created() > 0)
     env_.Notice("container and TTL znodes, which ZooKeeper does not reveal, became persistent");
+  if (keeper_left_out_) env_.Notice("/keeper was not copied, because it describes ClickHouse Keeper itself");
   for (const std::string& warning : warnings) env_.Notice("warning: " + warning);
   for (const std::string& line : differences_) env_.Notice(line);
   int code = pruner_.has_value() ? pruner_->Verdict() : kExitOk;
