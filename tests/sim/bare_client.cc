@@ -39,6 +39,7 @@ void BareClient::Connect() {
   request.timeout = options_.timeout;
   request.disconnect_grace = options_.grace;
   request.last_zxid = last_zxid_;
+  request.may_read_only = options_.clickhouse;
   if (!zookeeper_) {
     for (const auto& [path, mzxid] : watched_) request.rearm.push_back({path, service::WatchKind::kData, {mzxid}});
     if (cursor_) request.rearm.push_back({"/", service::WatchKind::kPersistentRecursive, *cursor_});
@@ -91,7 +92,8 @@ void BareClient::Broken(const std::weak_ptr<void>& server) {
 void BareClient::OnConnected(const service::ConnectResult& result) {
   if (session_.value() != 0 && result.session != session_)
     return Violated("a resumed session came back under another id");
-  if (session_.value() == 0) ++counts_["sessions"];
+  const bool is_new = session_.value() == 0;
+  if (is_new) ++counts_["sessions"];
   EndOfLost();  // S4: what an earlier connection had under way is refused from now on
   session_ = result.session;
   password_ = result.password;
@@ -105,6 +107,7 @@ void BareClient::OnConnected(const service::ConnectResult& result) {
     op.again = true;
     Submit(op);
   }
+  if (options_.clickhouse && is_new) Issue({.request = {.operation = KeeperWorkload::Discovery()}, .discovery = true});
   if (zookeeper_) {
     Issue(SetWatchesOp());
   } else if (!std::exchange(watch_asked_, true)) {  // afterwards every connection arms it again
@@ -144,6 +147,7 @@ void BareClient::SessionLost() {
   watch_asked_ = false;
   ForgetWatches();
   LosePending();
+  keeper_.Restart();
 }
 
 void BareClient::LosePending() {

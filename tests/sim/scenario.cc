@@ -51,6 +51,7 @@ ServerOptions DrawServer(Random* random) {
   }
   if (random->OneIn(4)) server.service.read_slice = static_cast<uint32_t>(random->Between(1, 20));  // reads take turns
   if (random->OneIn(4)) MakeTight(&server, random);
+  if (!random->OneIn(3)) server.node.unload_from_bytes = 0;
   return server;
 }
 
@@ -61,6 +62,7 @@ ClientOptions DrawClient(Random* random, size_t value_bytes, uint32_t time_per_m
   client.timeout = absl::Milliseconds(random->OneIn(4) ? random->Between(1500, 4000) : random->Between(4000, 6000));
   const uint64_t kind = random->Below(12);
   client.kind = kind < 4 ? ClientKind::kBareZookeeper : kind < 7 ? ClientKind::kLibrary : ClientKind::kBare;
+  client.clickhouse = kind == 0;  // rare, because it raises the version past those that other clients need
   client.reads_only = random->OneIn(5);
   if (client.kind != ClientKind::kBareZookeeper && random->OneIn(4)) client.grace = absl::Milliseconds(500);
   if (random->OneIn(3)) client.patience = absl::Milliseconds(random->Between(20, 3000));

@@ -48,6 +48,12 @@ SimClient::Op SimClient::MakeOp() {
   std::string path = "/" + key;
   std::string value = absl::StrCat("c", id_, "-", ++values_);
   if (options_.value_bytes > 0) value.append(random_.Below(options_.value_bytes), '.');
+  if (options_.clickhouse && !options_.reads_only && random_.OneIn(2)) {
+    op.keeper = true;
+    op.request.operation = keeper_.Next(value, &random_);
+    op.write = service::IsWrite(op.request.operation);
+    return op;
+  }
   auto known = known_versions_.find(path);
   int32_t version = known == known_versions_.end() || random_.OneIn(5) ? -1 : known->second;
   RegisterOp history;
@@ -167,12 +173,17 @@ void SimClient::Settle(Op op, const service::Reply& reply) {
   world_->MixIntoTrace(reply.zxid.value() * 256 + static_cast<uint64_t>(reply.error));
   if (static_cast<uint8_t>(reply.error) >= 100)
     return Violated(absl::StrCat("a session's request failed with ", static_cast<int>(reply.error)));
+  if (op.discovery) {  // it may or may not have been logged
+    if (const auto wrong = keeper_.OnDiscovery(reply, &counts_)) Violated(*wrong);
+    return;
+  }
   CheckOrder(op, reply);
   // A repeated reply carries the zxid of the first time.
   if (!op.write && reply.zxid < last_zxid_) Violated("a read went back in what the session saw (W1)");
   if (reply.zxid > last_zxid_) last_zxid_ = reply.zxid;
   auto error = static_cast<tree::Error>(reply.error);
   if (op.write) ++counts_["acknowledged writes"];
+  if (error == tree::Error::kLimitExceeded) ++counts_["ephemerals refused"];
   if (reply.repeated) ++counts_["repeated"];
   if (error == tree::Error::kReplyLost) return Violated("an unconfirmed reply was forgotten (S3)");
   if (std::holds_alternative<service::AddWatch>(op.request.operation) ||
@@ -181,6 +192,10 @@ void SimClient::Settle(Op op, const service::Reply& reply) {
     return;
   }
   ToldUpTo(reply.zxid);
+  if (op.keeper) {
+    if (const auto wrong = keeper_.OnReply(op.request.operation, reply, &counts_)) Violated(*wrong);
+    return;
+  }
   if (op.sequential) {
     if (reply.results.size() > statemachine::kMaxMultiOps) ++counts_["large multis"];
     const auto* create = std::get_if<service::CreateOp>(&op.request.operation);
@@ -304,6 +319,7 @@ void SimClient::Lose(const Op& op) {
   if (!op.write) return;
   ++counts_["lost"];
   if (op.sequential) ++created_unknown_;
+  if (op.keeper) keeper_.Restart();
   if (!op.history) return;
   lost_.push_back({op.request.id, history_.size()});
   history_.push_back(*op.history);

@@ -13,6 +13,7 @@
 
 #include "coordinator/server/service/request.h"
 #include "tests/sim/event_truth.h"
+#include "tests/sim/keeper_workload.h"
 #include "tests/sim/sim_run.h"
 #include "tests/sim/world.h"
 #include "tests/support/linearizability.h"
@@ -34,6 +35,7 @@ struct ClientOptions {
   bool reads_only = false;
   bool large_multis = false;   // now and then one that needs state-machine version 2
   bool external_acls = false;  // many creates that need version 4
+  bool clickhouse = false;     // a kBareZookeeper that also uses Keeper's extensions
   size_t value_bytes = 0;      // at most, beyond the few that make a value unique
   // How much of the session's timeout it can count on: the servers' clocks may run fast.
   uint32_t timeout_per_mille = 1000;
@@ -82,6 +84,8 @@ class SimClient {
     service::Request request;  // its number is for who sends it
     bool write = false;
     bool sequential = false;
+    bool discovery = false;                      // of Keeper's feature flags
+    bool keeper = false;                         // of the KeeperWorkload
     bool last = false;                           // asked for after Finish
     bool again = false;                          // asked for on a second connection
     int values = 0;                              // that its client had written by then
@@ -124,6 +128,7 @@ class SimClient {
   // Up to where all events of the persistent watch came; unset: it is not known to be set.
   std::optional<Cursor> cursor_;
   RunCounts counts_;
+  KeeperWorkload keeper_{id_};
 
  private:
   void Think();

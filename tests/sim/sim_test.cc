@@ -8,6 +8,7 @@
 #include <string>
 
 #include "tests/sim/apart.h"
+#include "tests/sim/sim_limits.h"
 #include "tests/sim/sim_run.h"
 #include "tests/support/places.h"
 #include "tests/support/search_share.h"
@@ -49,6 +50,9 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   EXPECT_GT(total["watch events"], 10 * count);
   if (count < 100) return;
   for (const std::string must : {"installs",
+                                 "trees unloaded",
+                                 "trees reloaded",
+                                 "interrupted at an unload",
                                  "wipes",
                                  "records to repair",
                                  "started over",
@@ -104,9 +108,17 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "large multis",
                                  "roster changes",
                                  "large multis refused",
+                                 "Keeper's writes",
+                                 "Keeper's lists",
+                                 "Keeper's writes announced",
+                                 "Keeper's writes withheld",
                                  "sasl ACLs",
                                  "sasl ACLs refused",
+                                 "ephemerals refused",
                                  "idle znodes removed",
+                                 "rates that delayed",
+                                 "restarts while znodes age",
+                                 "snapshots sent while znodes age",
                                  "survivors that had to serve",
                                  "old copies that split the history",
                                  "old copies that lost nothing"}) {
@@ -115,6 +127,24 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Ensemble, Seeds, ::testing::Range<uint64_t>(1, Groups() + 1));
+
+// L17: with rates as the only fault, no client loses a session, or doubts it.
+TEST(TenantRates, CostNoSession) {
+  spdlog::set_level(spdlog::level::off);
+  RunCounts total;
+  for (uint64_t seed = 1; seed <= SearchShare<uint64_t>(160); ++seed) {
+    if (!SeedHasLimits(seed)) continue;
+    RunOptions options;
+    options.seed = seed;
+    options.faults = {kLimitsFault};
+    RunResult result = RunApart(RunEnsemble, options);
+    EXPECT_EQ(result.failure, "") << "seed " << seed;
+    EXPECT_EQ(result.counts["sessions expired"] + result.counts["sessions in doubt"], 0u) << "seed " << seed;
+    for (const auto& [name, number] : result.counts) total[name] += number;
+  }
+  std::printf("%s\n", ToString(total).c_str());
+  EXPECT_GT(total["rates that delayed"], 0u);
+}
 
 // Another process has its things at other addresses, and hashes in another way.
 std::string TraceOfAProcess() {

@@ -1,7 +1,9 @@
 #include "tests/sim/zookeeper_link.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,6 +11,8 @@
 #include "coordinator/base/check.h"
 #include "coordinator/server/frontdoor/zookeeper/jute.h"
 #include "coordinator/server/frontdoor/zookeeper/protocol.h"
+#include "coordinator/server/service/tenants/tenant_table.h"
+#include "tests/sim/keeper_workload.h"
 
 namespace synod::sim {
 
@@ -30,7 +34,9 @@ service::ErrorCode ToErrorCode(int32_t number) {
       return service::ToErrorCode(tree::Error::kNodeExists);
     case ErrorNumber::kBadVersion:
       return service::ToErrorCode(tree::Error::kBadVersion);
-    case ErrorNumber::kBadArguments:  // a multi that needs a newer state-machine version
+    case ErrorNumber::kNotEmpty:
+      return service::ToErrorCode(tree::Error::kNotEmpty);
+    case ErrorNumber::kBadArguments:  // a write that needs a newer state-machine version
       return service::ToErrorCode(tree::Error::kTooLarge);
     case ErrorNumber::kSystemError:  // refused for want of room
       return service::ToErrorCode(tree::Error::kRefusedDisk);
@@ -55,6 +61,24 @@ tree::Stat ReadStat(frontdoor::zookeeper::JuteReader* in) {
   stat.num_children = in->Int();
   stat.pzxid = Zxid(in->Long());
   return stat;
+}
+
+void WriteStat(const tree::Stat& stat, frontdoor::zookeeper::JuteWriter* out) {
+  for (const int64_t field : {stat.czxid.value(), stat.mzxid.value(), stat.ctime_ms, stat.mtime_ms}) out->Long(field);
+  for (const int32_t field : {stat.version, stat.cversion, stat.aversion}) out->Int(field);
+  out->Long(stat.ephemeral_owner.value());
+  out->Int(stat.data_length);
+  out->Int(stat.num_children);
+  out->Long(stat.pzxid.value());
+}
+
+// The reply to one of Keeper's lists. All children go into Reply::entries.
+void ReadKeeperList(frontdoor::zookeeper::JuteReader* in, bool with_details, service::Reply* reply) {
+  for (int32_t n = in->Int(); n > 0; --n) reply->entries.push_back({std::string(in->String())});
+  reply->stat = ReadStat(in);
+  if (!with_details) return;
+  for (int32_t i = 0, n = in->Int(); i < n; ++i) reply->entries.at(i).stat = ReadStat(in);
+  for (int32_t i = 0, n = in->Int(); i < n; ++i) reply->entries.at(i).data = std::string(in->String());
 }
 
 class ZookeeperLink final : public ClientLink {
@@ -122,7 +146,7 @@ void ZookeeperLink::Open(service::ConnectRequest request) {
   out.Long(request.session.value());
   request.password.resize(frontdoor::zookeeper::kPasswordBytes);
   out.String(request.password);
-  out.Bool(false);  // not read-only
+  out.Bool(request.may_read_only);
   out.EndFrame(begin);
   Send(std::move(frame));
 }
@@ -172,6 +196,7 @@ ZookeeperLink::OpCode ZookeeperLink::EncodeTreeOp(const service::TreeOp& op, std
     out.String("world");
     out.String("anyone");
     out.Int(static_cast<int32_t>(create->mode));
+    if (create->on_existing == service::OnExisting::kKeep) return OpCode::kCreateIfNotExists;
     if (create->mode == CreateMode::kContainer) return OpCode::kCreateContainer;
     if (create->mode != CreateMode::kPersistentTtl) return OpCode::kCreate2;
     out.Long(static_cast<int64_t>(create->ttl_ms));
@@ -187,6 +212,27 @@ ZookeeperLink::OpCode ZookeeperLink::EncodeTreeOp(const service::TreeOp& op, std
     out.String(check->path);
     out.Int(check->version);
     return OpCode::kCheck;
+  }
+  if (const auto* check = std::get_if<service::CheckNotExistsOp>(&op)) {
+    out.String(check->path);
+    out.Int(check->version);
+    return OpCode::kCheckNotExists;
+  }
+  if (const auto* check = std::get_if<service::CheckStatOp>(&op)) {
+    out.String(check->path);
+    out.Int(check->version);
+    WriteStat(check->stat, &out);
+    return OpCode::kCheckStat;
+  }
+  if (const auto* remove = std::get_if<service::TryRemoveOp>(&op)) {
+    out.String(remove->path);
+    out.Int(remove->version);
+    return OpCode::kTryRemove;
+  }
+  if (const auto* remove = std::get_if<service::RemoveRecursiveOp>(&op)) {
+    out.String(remove->path);
+    out.Int(static_cast<int32_t>(remove->max_nodes));
+    return OpCode::kRemoveRecursive;
   }
   const auto& gone = std::get<service::DeleteOp>(op);
   out.String(gone.path);
@@ -215,6 +261,15 @@ ZookeeperLink::OpCode ZookeeperLink::Encode(const service::Operation& operation,
     out.Bool(get->watch);
     return OpCode::kGetData;
   }
+  if (const auto* list = std::get_if<service::GetChildren>(&operation)) {
+    out.String(list->path);
+    out.Bool(list->watch);
+    bytes->push_back(static_cast<char>(list->filter));
+    if (!list->HasDetails()) return OpCode::kFilteredList;
+    out.Bool(list->child_stats);
+    out.Bool(list->child_data);
+    return OpCode::kListWithStatsAndData;
+  }
   if (const auto* set = std::get_if<service::SetWatches>(&operation)) {
     out.Long(set->watches.front().since.zxid.value());
     // Data, exist, child, persistent, persistent recursive.
@@ -230,12 +285,10 @@ ZookeeperLink::OpCode ZookeeperLink::Encode(const service::Operation& operation,
     }
     return OpCode::kSetWatches2;
   }
-  if (const auto* op = std::get_if<service::CreateOp>(&operation)) return EncodeTreeOp(*op, bytes);
-  if (const auto* op = std::get_if<service::SetDataOp>(&operation)) return EncodeTreeOp(*op, bytes);
-  const auto* const gone = std::get_if<service::DeleteOp>(&operation);
-  SYNOD_CHECK(gone != nullptr) << "no simulated client of ZooKeeper's kind asks for "
-                               << service::OperationName(operation);
-  return EncodeTreeOp(*gone, bytes);
+  const std::optional<service::TreeOp> op = AsTreeOp(operation);
+  SYNOD_CHECK(op.has_value()) << "no simulated client of ZooKeeper's kind asks for "
+                              << service::OperationName(operation);
+  return EncodeTreeOp(*op, bytes);
 }
 
 // ---- and back ----
@@ -285,6 +338,13 @@ void ZookeeperLink::OnGranted(JuteReader in) {
 }
 
 void ZookeeperLink::OnReplyFrame(int32_t xid, Zxid zxid, int32_t error, JuteReader in) {
+  // L17: once a rate has delayed requests, a pong may overtake them, or be a heartbeat that answers no ping.
+  if (xid == frontdoor::zookeeper::kPingXid &&
+      server_.service->tenants().total_hits() != access::PerResource<uint64_t>{}) {
+    const auto ping = std::find_if(sent_.begin(), sent_.end(), [xid](const Sent& sent) { return sent.xid == xid; });
+    if (ping != sent_.end()) sent_.erase(ping);
+    return ToClient([](LinkListener& client) { client.OnPong(0); });
+  }
   SYNOD_CHECK(!sent_.empty() && sent_.front().xid == xid) << "a reply to " << xid << " out of order";
   const Sent sent = sent_.front();
   sent_.pop_front();
@@ -308,6 +368,13 @@ void ZookeeperLink::OnReplyFrame(int32_t xid, Zxid zxid, int32_t error, JuteRead
       case OpCode::kGetData:
         if (const auto data = in.Buffer()) reply.data = std::string(*data);
         reply.stat = ReadStat(&in);
+        break;
+      case OpCode::kCreateIfNotExists:
+        reply.result.path = std::string(in.String());
+        break;
+      case OpCode::kFilteredList:
+      case OpCode::kListWithStatsAndData:
+        ReadKeeperList(&in, sent.op == OpCode::kListWithStatsAndData, &reply);
         break;
       case OpCode::kMulti:
         DecodeMulti(&in, &reply);
@@ -334,7 +401,7 @@ void ZookeeperLink::DecodeMulti(JuteReader* in, service::Reply* reply) {
       if (reply->error == service::ErrorCode::kOk) reply->error = error;
       continue;
     }
-    if (type == OpCode::kCreate2) result.path = std::string(in->String());
+    if (type == OpCode::kCreate2 || type == OpCode::kCreateIfNotExists) result.path = std::string(in->String());
     if (type == OpCode::kCreate2 || type == OpCode::kSetData) result.stat = ReadStat(in);
   }
 }
