@@ -120,6 +120,7 @@ struct StreamLoop::Impl : Tag {
       if (stopping && live == 0) break;
       // Not before the first task: until then the owner may still be under construction.
       const absl::Duration wake = stopping || !begun ? absl::InfiniteDuration() : step();
+      ResumeReads();
       void* tag = nullptr;
       bool ok = false;
       // One wait, then whatever else is there: `step` runs once for all of it, which is what makes batches.
@@ -131,6 +132,8 @@ struct StreamLoop::Impl : Tag {
       }
     }
   }
+
+  void ResumeReads();
 
   // The loop does not end before `done` has run.
   void Resolve(const std::string& address, absl::Duration timeout, HostLookups::Done done) {
@@ -155,6 +158,8 @@ struct StreamLoop::Impl : Tag {
   Channels channels;
   std::map<std::string, std::shared_ptr<Channels::Channel>> kept;  // for unary calls
   std::set<grpc::ClientContext*> contexts;                         // of what is under way, for the end
+  std::vector<Stream*> paused;  // session streams that have delivered a message and do not read yet
+  bool waited_for_tasks = false;
   int live = 0;  // look-ups, and streams and calls with tags in the queue
   bool begun = false;
   bool stopping = false;
@@ -181,6 +186,7 @@ struct StreamLoop::Impl::Stream {
         address(server.ips.size() == 1 ? server.ToString() : server.HostAndPort()),
         channel(loop->channels.Open(server, connect_timeout)),
         stub(channel->handle),
+        writes(!only_request.has_value()),
         only_request(std::move(only_request)) {
     ++loop->live;
     loop->contexts.insert(&context);
@@ -216,6 +222,7 @@ struct StreamLoop::Impl::Stream {
       }
     }
     ++tags;
+    if (writes) return loop->paused.push_back(this);
     call->Read(&incoming, static_cast<Tag*>(&read_tag));
   }
   void Written(bool ok) {
@@ -259,6 +266,7 @@ struct StreamLoop::Impl::Stream {
   const std::string address;
   std::shared_ptr<Channels::Channel> channel;
   grpc::GenericStub stub;
+  const bool writes;  // more than one message
   std::optional<std::string> only_request;
   grpc::ClientContext context;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call;
@@ -297,6 +305,19 @@ struct StreamLoop::Impl::Stream {
     TaskScope scope;
   };
 };
+
+// A read sends the HTTP/2 window update for the previous message in a packet of its own, unless a write has carried it.
+// So reads start after `step`, or one step later if its callbacks have posted requests.
+void StreamLoop::Impl::ResumeReads() {
+  if (paused.empty()) return;
+  if (!std::exchange(waited_for_tasks, false)) {
+    const std::lock_guard lock(mutex);
+    waited_for_tasks = alarm_set;
+    if (waited_for_tasks) return;
+  }
+  for (Stream* stream : paused) stream->call->Read(&stream->incoming, static_cast<Tag*>(&stream->read_tag));
+  paused.clear();
+}
 
 struct StreamLoop::Impl::UnaryCall {
   UnaryCall(Impl* loop, const std::string& address, absl::AnyInvocable<void(CallOutcome)> done)
