@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "coordinator/base/random.h"
 #include "coordinator/server/service/service.h"
 #include "coordinator/state/statemachine/state_machine.h"
 #include "tests/support/lone_node.h"
@@ -93,7 +94,7 @@ class LoneService {
     deps.state_machine = &machine_;
     deps.secure_bytes = [this](size_t n) {
       std::string bytes(n, '\0');
-      for (char& byte : bytes) byte = static_cast<char>(++drawn_ * 37);
+      for (char& byte : bytes) byte = static_cast<char>(random_.Next());
       return bytes;
     };
     service_ = std::make_unique<service::Service>(config, std::move(deps));
@@ -116,7 +117,7 @@ class LoneService {
  private:
   SteadyClock clock_;
   statemachine::StateMachine machine_;
-  uint64_t drawn_ = 0;
+  Random random_{1};
   LoneNode node_{&loop_, &clock_, &machine_};
   std::unique_ptr<service::Service> service_;
   ThreadLoop loop_;  // last: its thread uses all of the above

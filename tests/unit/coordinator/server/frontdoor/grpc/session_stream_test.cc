@@ -1,6 +1,8 @@
 // The door's own rules, over a service without an ensemble.
 #include "coordinator/server/frontdoor/grpc/session_stream.h"
 
+#include <filesystem>
+#include <fstream>
 #include <memory>
 #include <string>
 #include <utility>
@@ -281,6 +283,63 @@ TEST_F(SessionStreamTest, AClientThatVanishesLeavesNothingBehind) {
   client->context.TryCancel();
   client->End();
   EXPECT_TRUE(WaitStreams(0));
+}
+
+// Fails if gRPC no longer calls the grpc_iomgr_run_in_background of session_thread.cc.
+TEST_F(SessionStreamTest, TheCallbackApiStartsNoPollersOfItsOwn) {
+  GrpcServerConfig config;
+  config.writer_threads = 1;
+  Serve(config);
+  ASSERT_TRUE(Create("/a").ok());
+  std::vector<std::string> names;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task"))
+    std::getline(std::ifstream(thread.path() / "comm"), names.emplace_back());
+  EXPECT_THAT(names, ::testing::IsSupersetOf({"grpc-sessions", "grpc-writer-0"}));
+  EXPECT_THAT(names, ::testing::Not(::testing::Contains("nexting_thread")));
+}
+
+// The parameter is the number of writer threads.
+class ManySessionStreamsTest : public SessionStreamTest, public ::testing::WithParamInterface<size_t> {
+ protected:
+  // Enough for two batches of a writer thread, and a rest for the streams' own thread.
+  std::vector<std::unique_ptr<Client>> ServeAndConnect() {
+    GrpcServerConfig config;
+    config.writer_threads = GetParam();
+    Serve(config);
+    std::vector<std::unique_ptr<Client>> clients(40);
+    for (auto& client : clients) client = Connect();
+    return clients;
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Writers, ManySessionStreamsTest, ::testing::Values(0, 2));
+
+TEST_P(ManySessionStreamsTest, EventsAndEndsOfOneTurnReachEveryClient) {
+  const auto clients = ServeAndConnect();
+  v1::ClientMessage watch;
+  watch.add_requests()->mutable_exists()->set_path("/a");
+  watch.mutable_requests(0)->mutable_exists()->set_watch(true);
+  for (const auto& client : clients) ASSERT_TRUE(client->stream->Write(watch));
+  for (const auto& client : clients) ASSERT_EQ(ReadReplies(*client, 1).size(), 1u);
+  ASSERT_TRUE(Create("/a").ok());
+  for (const auto& client : clients) {
+    v1::ServerMessage message;
+    ASSERT_TRUE(client->stream->Read(&message));
+    EXPECT_EQ(message.items(0).event().path(), "/a");
+  }
+  StopService();
+  for (const auto& client : clients) EXPECT_EQ(client->End().error_code(), grpc::StatusCode::UNAVAILABLE);
+}
+
+TEST_P(ManySessionStreamsTest, StopEndsStreamsThatAreIdleBlockedOrCancelled) {
+  const auto clients = ServeAndConnect();
+  ASSERT_TRUE(Create("/big", std::string(1'000'000, 'x')).ok());
+  v1::ClientMessage reads;
+  for (int i = 0; i < 8; ++i) reads.add_requests()->mutable_get_data()->set_path("/big");
+  for (size_t i = 0; i < 4; ++i) ASSERT_TRUE(clients[i]->stream->Write(reads));  // more than the HTTP/2 window
+  for (size_t i = 0; i < clients.size(); i += 2) clients[i]->context.TryCancel();
+  server_->Stop();
+  EXPECT_EQ(lone_.loop().Ask([this] { return server_->open_streams(); }), 0u);
+  for (const auto& client : clients) EXPECT_FALSE(client->End().ok());
 }
 
 TEST_F(SessionStreamTest, ATakenPortIsAnError) {
