@@ -53,6 +53,7 @@ struct WriteOutcome {
   std::string message;            // unless kDone, for people
   int64_t zxid = 0;               // kDone
   std::vector<int32_t> versions;  // kDone: data version after each write (0 for deletes)
+  bool no_room = false;           // kNotDone: the writes add data, and the ensemble is short of memory or disk space
 };
 
 struct Value {

@@ -78,7 +78,7 @@ void WriteQueue::Send() {
     const bool fits = checks_.size() + is_new + count + next.writes.size() <= cluster::Store::kMaxWrites &&
                       bytes + next_bytes <= cluster::Store::kMaxBytes && removes + next.removes <= kMaxRemoves &&
                       trees + next_trees <= kMaxTrees;
-    if (!fits && !sent_.empty()) break;
+    if ((!fits || send_alone_ > 0) && !sent_.empty()) break;
     if (is_new) checks_.insert(at, next.claim);
     count += next.writes.size();
     bytes += next_bytes;
@@ -93,7 +93,8 @@ void WriteQueue::Send() {
     writes.push_back(Write::Check(cluster::GroupSlotPath(claim.slot), claim.version));
   for (const Entry& entry : sent_) writes.insert(writes.end(), entry.writes.begin(), entry.writes.end());
   is_out_ = true;
-  next_send_ = clock_->Monotonic() + interval_;
+  if (send_alone_ > 0) send_alone_ = std::min(send_alone_ - 1, waiting_.size());
+  next_send_ = clock_->Monotonic() + (send_alone_ > 0 ? absl::ZeroDuration() : interval_);
   ++transactions_;
   store_->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) { Finish(outcome); }));
 }
@@ -102,12 +103,13 @@ void WriteQueue::Finish(const cluster::WriteOutcome& outcome) {
   const std::vector<SlotClaim> claims = checks_;
   if (outcome.result == WriteResult::kConflict && outcome.failed >= 0) {
     TakeOut(static_cast<size_t>(outcome.failed));
-    // The rest was not done: it goes first again.
-    for (; !sent_.empty(); sent_.pop_back()) {
-      if (sent_.back().done) waiting_.push_front(std::move(sent_.back()));
-    }
-    is_out_ = false;
-    return SendSoon();
+    return Requeue();
+  }
+  // A full ensemble takes writes that add nothing (L11), so a new offset must not fail the commits that share its
+  // transaction.
+  if (outcome.no_room && sent_.size() > 1) {
+    send_alone_ = sent_.size();
+    return Requeue();
   }
   if (outcome.result == WriteResult::kMayBeDone) {
     for (const SlotClaim& claim : claims) in_trouble_(claim, Trouble::kUnknown);
@@ -125,6 +127,14 @@ void WriteQueue::Finish(const cluster::WriteOutcome& outcome) {
   SendSoon();
   Answer(std::move(entries),
          outcome.result == WriteResult::kDone ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable);
+}
+
+void WriteQueue::Requeue() {
+  for (; !sent_.empty(); sent_.pop_back()) {
+    if (sent_.back().done) waiting_.push_front(std::move(sent_.back()));
+  }
+  is_out_ = false;
+  SendSoon();
 }
 
 void WriteQueue::TakeOut(size_t failed) {

@@ -71,6 +71,8 @@ class WriteQueue {
   void SendSoon();
   void Send();
   void Finish(const cluster::WriteOutcome& outcome);
+  // The transaction was not done: its entries go first again.
+  void Requeue();
   void Answer(std::vector<Entry> entries, ErrorCode error);
   // Conflict at the write with this index: takes the entries out that it concerns.
   void TakeOut(size_t failed);
@@ -83,6 +85,7 @@ class WriteQueue {
   std::deque<Entry> waiting_;
   std::vector<Entry> sent_;        // the transaction on its way
   std::vector<SlotClaim> checks_;  // with which it begins
+  size_t send_alone_ = 0;          // the next entries get a transaction each
   bool is_out_ = false;
   bool timer_ = false;
   absl::Duration next_send_ = -absl::InfiniteDuration();

@@ -163,7 +163,8 @@ void MemoryEnsemble::Client::Commit(std::vector<Write> writes, absl::AnyInvocabl
   const auto execute = [this, writes = std::move(writes)]() -> WriteOutcome {
     Random& random = ensemble_->random_;
     if (refuse_one_in != 0 && random.OneIn(refuse_one_in)) return {WriteResult::kNotDone, -1, "refused"};
-    if (ensemble_->LacksRoomFor(writes)) return {WriteResult::kNotDone, -1, "the ensemble is full"};
+    if (ensemble_->LacksRoomFor(writes))
+      return {.result = WriteResult::kNotDone, .message = "the ensemble is full", .no_room = true};
     if (lose_one_in != 0 && random.OneIn(lose_one_in)) {
       if (random.OneIn(2)) ensemble_->CommitAs(session_, writes);
       return {WriteResult::kMayBeDone, -1, "the answer was lost"};

@@ -106,6 +106,22 @@ TEST_F(WriteQueueTest, AWriteThatCannotBeDoneFailsAlone) {
   EXPECT_THAT(store.Paths(), ElementsAre("/synod/group_slots/1", "/a", "/c"));
 }
 
+TEST_F(WriteQueueTest, AWriteForWhichTheEnsembleHasNoRoomFailsAlone) {  // L11
+  const WriteOutcome full{.result = WriteResult::kNotDone, .no_room = true};
+  Add(1, "/old");
+  Add(2, "/new");
+  Add(3, "/older");
+  for (const WriteOutcome& outcome : {full, WriteOutcome(), full, WriteOutcome()}) {
+    Run();
+    store.commits.back().second(outcome);
+  }
+  EXPECT_THAT(log, ElementsAre("/old NONE", "/new COORDINATOR_NOT_AVAILABLE", "/older NONE"));
+  Add(1, "/a");
+  Add(1, "/b");
+  Run();
+  EXPECT_THAT(store.Paths(), ElementsAre("/synod/group_slots/1", "/a", "/b"));
+}
+
 TEST_F(WriteQueueTest, AnUnknownOutcomeIsToldBeforeTheWritesAreAnswered) {
   Add(1, "/a");
   Add(2, "/b");
