@@ -115,6 +115,18 @@ std::vector<std::string> SessionCommands() {
   };
 }
 
+std::vector<std::string> KeeperCommands() {
+  const tree::Stat childless{Zxid(-1), Zxid(-1), Zxid(-1), -1, -1, -1, -1, -1, SessionId(-1), -1, 0};
+  return {
+      Unary(RaiseVersionOp{statemachine::kKeeperVersion}),
+      Unary(
+          MultiOp{{statemachine::CheckNotExistsOp{"/a"}, CreateOp{"/a"}, statemachine::CheckStatOp{"/a", 0, childless},
+                   CreateOp{"/a/b"}, CreateOp{"/a/c"}, statemachine::TryRemoveOp{"/a"}}}),
+      Unary(statemachine::TryRemoveOp{"/a/b", 0}),
+      Unary(statemachine::RemoveRecursiveOp{"/a", 2}),
+  };
+}
+
 // Only for a fresh state.
 std::vector<std::string> MirrorCommands() {
   const statemachine::MirrorPosition position{Zxid(9), 7};
@@ -160,6 +172,7 @@ std::vector<Seed> CommandSeeds() {
   return {{"tree", batch(TreeCommands())},
           {"sessions", batch(SessionCommands())},
           {"all", batch(ExampleCommands())},
+          {"keeper", batch(KeeperCommands())},
           {"mirror", batch(MirrorCommands())}};
 }
 
