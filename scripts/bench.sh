@@ -18,6 +18,8 @@
 #       measures the cost of a znode, request, watch, session and observer, and ensembles across simulated regions
 #   scripts/bench.sh accounting [--rounds N] [--seconds N] [--help]
 #       compares the servers' processor time per operation with loadAccounting on and off
+#   scripts/bench.sh tenants [--rows LIST] [--seconds N] [--only zookeeper|synod] [--help]
+#       measures a quiet session's latency beside five kinds of flood: without a limit, with one, and on ZooKeeper
 #   scripts/bench.sh disks [--quick] [--rows LIST] [--help]
 #       as root: measures write gaps when a broker's disk hangs or fails and in a rolling restart, moves, cold reads and starts
 #   scripts/bench.sh python [--rounds N] [--seconds N] [--help]
@@ -42,6 +44,7 @@ case "${1:-}" in
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
   sizing | accounting) programs=(synod-coordinator zookeeper_load) ;;
+  tenants) programs=(synod-coordinator synod zookeeper_load) ;;
   import | python) programs=(synod-coordinator) ;;
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0"; [[ ${1:-} == -h || ${1:-} == --help ]] && exit 0; exit 2 ;;
 esac

@@ -16,6 +16,7 @@ run scripts/bench.sh etcd --rounds 1 --seconds 1 --keys 10000
 run scripts/bench.sh backup --znodes 10000 --rounds 1 --seconds 1
 run scripts/bench.sh import --znodes 10000 --rounds 1
 run scripts/bench.sh accounting --rounds 1 --seconds 1
+run scripts/bench.sh tenants --seconds 1
 run scripts/bench.sh python --rounds 1 --seconds 1
 run scripts/bench.sh links --megabytes 200 --rounds 1 --seconds 2 --partitions 10
 run scripts/bench.sh topic_backup --megabytes 50 --rounds 1 --seconds 2 --every 1s

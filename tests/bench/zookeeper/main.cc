@@ -20,6 +20,22 @@ void RaiseDescriptorLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+void AddTenantModes(CLI::App& app, const Target& target, FloodOptions& options) {
+  CLI::App* const flood = app.add_subcommand("flood", "A tenant that sends as much as it can");
+  flood->add_flag("--prepare", options.prepare, "Only create the znodes");
+  flood->add_option("--kind", options.kind)->check(CLI::IsMember({"write", "multi", "list", "watch"}));
+  flood->add_option("--outstanding", options.outstanding, "Per session")->check(CLI::PositiveNumber);
+  flood->add_option("--warm-up", options.warm_up, "Seconds")->capture_default_str();
+  flood->add_option("--seconds", options.seconds)->capture_default_str();
+  flood->add_option("--data", options.data_bytes, "Bytes")->capture_default_str();
+  flood->add_option("--paths", options.paths)->check(CLI::PositiveNumber)->capture_default_str();
+  flood->callback(
+      [&target, &options] { options.prepare ? PrepareFlood(target, options.paths) : RunFlood(target, options); });
+  CLI::App* const quiet = app.add_subcommand("quiet", "Latency of a session that writes now and then");
+  quiet->add_option("--seconds", options.seconds)->capture_default_str();
+  quiet->callback([&target, &options] { RunQuiet(target, options.seconds); });
+}
+
 int Main(int argc, char** argv) {
   CLI::App app{"Load by ZooKeeper's client protocol; prints one line of JSON."};
   app.require_subcommand(1);
@@ -94,6 +110,9 @@ int Main(int argc, char** argv) {
   gaps->add_flag("--pause", gap.pause, "SIGSTOP instead of SIGKILL; nobody resumes it");
   gaps->add_option("--steady", gap.steady, "Seconds of writing before it")->capture_default_str();
   gaps->callback([&] { RunGap(target, gap); });
+
+  FloodOptions flood;
+  AddTenantModes(app, target, flood);
 
   RaiseDescriptorLimit();
   CLI11_PARSE(app, argc, argv);

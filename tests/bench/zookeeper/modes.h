@@ -39,6 +39,21 @@ void RunServes(const Target& target, const std::string& path, double patience);
 //   watch COUNT ZNODES        each session sets COUNT data watches, on the znodes in turn
 void RunSteady(const Target& target, size_t sessions, size_t data_bytes);
 
+struct FloodOptions {
+  bool prepare = false;
+  std::string kind = "write";  // write, multi (of all paths), list, watch
+  size_t sessions = 16;        // from 127.0.0.1 and up
+  size_t outstanding = 64;
+  double warm_up = 0;  // seconds
+  double seconds = 6;
+  size_t data_bytes = 100;
+  size_t paths = 1'000;  // of those that PrepareFlood has created
+};
+void PrepareFlood(const Target& target, size_t paths);
+void RunFlood(const Target& target, const FloodOptions& options);
+// One session from 127.0.0.200 that writes, and pauses for 2 ms after each reply. Needs PrepareFlood.
+void RunQuiet(const Target& target, double seconds);
+
 struct GapOptions {
   size_t victim = 0;   // which of the servers the signal goes to: target.processes names them
   bool pause = false;  // SIGSTOP instead of SIGKILL

@@ -52,6 +52,7 @@ void Pump::OnReply(Session& session, const Reply& reply) {
 
 Pump::Result Pump::Run(Work& work, size_t outstanding, double warm_up, double seconds) {
   work_ = &work;
+  watching_ = watching_ || work.SetsWatches();
   stopping_ = measuring_ = false;
   result_ = Result();
   loop_.Advance();

@@ -32,6 +32,7 @@ class Work {
   virtual bool Next(Session& session) = 0;
   // Null if the reply is what the request asked for, otherwise what is wrong.
   virtual const char* Check(Session& session, const Reply& reply) = 0;
+  virtual bool SetsWatches() const { return false; }
 };
 
 // Opens sessions, drives Work through them, and closes them.
@@ -57,6 +58,9 @@ class Pump final : public SessionOwner {
 
   void OnOpen(Session&) override { ++open_; }
   void OnReply(Session& session, const Reply& reply) override;
+  void OnEvent(Session& session, int64_t received) override {
+    if (!watching_) SessionOwner::OnEvent(session, received);
+  }
 
  private:
   template <typename Condition>
@@ -68,6 +72,7 @@ class Pump final : public SessionOwner {
   size_t open_ = 0;
   size_t closed_ = 0;
   Work* work_ = nullptr;
+  bool watching_ = false;
   bool stopping_ = false;
   bool measuring_ = false;
   size_t outstanding_ = 0;  // all sessions

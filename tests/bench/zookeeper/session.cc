@@ -101,6 +101,18 @@ void Session::Delete(std::string_view path) {
   const int32_t xid = Enqueue(OpCode::kDelete);
   FrameBuilder(out_).Int(xid).Int(static_cast<int32_t>(OpCode::kDelete)).Bytes(path).Int(-1);
 }
+void Session::GetChildren(std::string_view path) {
+  const int32_t xid = Enqueue(OpCode::kGetChildren);
+  FrameBuilder(out_).Int(xid).Int(static_cast<int32_t>(OpCode::kGetChildren)).Bytes(path).Bool(false);
+}
+void Session::SetAll(const std::vector<std::string>& paths, std::string_view data) {
+  const int32_t xid = Enqueue(OpCode::kMulti);
+  FrameBuilder frame(out_);
+  frame.Int(xid).Int(static_cast<int32_t>(OpCode::kMulti));
+  for (const std::string& path : paths)
+    frame.Int(static_cast<int32_t>(OpCode::kSetData)).Bool(false).Int(-1).Bytes(path).Bytes(data).Int(-1);
+  frame.Int(-1).Bool(true).Int(-1);
+}
 void Session::Sync() {
   const int32_t xid = Enqueue(OpCode::kSync);
   FrameBuilder(out_).Int(xid).Int(static_cast<int32_t>(OpCode::kSync)).Bytes("/");

@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tests/bench/zookeeper/tls_filter.h"
 #include "tests/bench/zookeeper/wire.h"
@@ -65,6 +66,9 @@ class Session {
   void GetData(std::string_view path, bool watch);
   void Create(std::string_view path, std::string_view data, int32_t flags);
   void Delete(std::string_view path);
+  void GetChildren(std::string_view path);
+  // One multi.
+  void SetAll(const std::vector<std::string>& paths, std::string_view data);
   void Sync();
   void CloseSession();
   // Not a request: answered at any time, and nobody is told.

@@ -17,8 +17,10 @@ enum class OpCode : int32_t {
   kDelete = 2,
   kGetData = 4,
   kSetData = 5,
+  kGetChildren = 8,
   kSync = 9,
   kPing = 11,
+  kMulti = 14,
   kCloseSession = -11,
 };
 
