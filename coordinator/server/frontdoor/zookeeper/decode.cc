@@ -196,8 +196,12 @@ ErrorNumber DecodeRareOperation(Dialect dialect, JuteReader* in, DecodedRequest*
       return ReadGetEphemerals(in, &operation->emplace<service::GetEphemerals>());
     case OpCode::kGetAllChildrenNumber:
       return ReadPath(in, &operation->emplace<service::CountDescendants>().path);
-    default:
-      return DecodeKeeperOperation(dialect, in, out);
+    default: {
+      // Another client may mean something else by the number, and gets ZooKeeper's answer if the record is not
+      // Keeper's.
+      const ErrorNumber error = DecodeKeeperOperation(dialect, in, out);
+      return error == ErrorNumber::kMarshallingError && !dialect.keeper_client ? ErrorNumber::kUnimplemented : error;
+    }
   }
 }
 
