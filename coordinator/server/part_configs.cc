@@ -58,6 +58,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.session_timeout_max = config.session_timeout_max;
   out.max_data_bytes = config.max_data_bytes;
   out.max_connections = config.max_connections == 0 ? std::numeric_limits<uint32_t>::max() : config.max_connections;
+  out.watch_bytes_max = config.watch_memory_bytes;
   out.max_outstanding = config.max_outstanding;
   out.memory_limit_bytes = config.memory_limit_bytes;
   out.external_acls = config.external_acls;
@@ -66,6 +67,7 @@ service::ServiceConfig ServiceConfigOf(const ServerConfig& config) {
   out.slow_operation = config.slow_operation;
   out.load_accounting = config.load_accounting;
   out.container_idle = config.container_idle;
+  out.container_unused = config.container_unused;
   out.removals_per_minute = config.removals_per_minute;
   out.settings = SettingsOf(config);
   out.reconfig_enabled = config.reconfig_enabled;
