@@ -4,6 +4,6 @@ set(package_options INPUTS docs/python.md CMakeLists.txt proto scripts/cluster.s
 set(faults_options PROGRAMS peer_routes)
 set(programs_options INPUTS tests/interop/fetch_clients.py SHARE SYNOD_PYTHON_FORKS=5)
 set(newest_options INPUTS tests/interop/fetch_clients.py PROGRAMS peer_routes SHARE SYNOD_PYTHON_NEWEST=links:large_reply)
-set(with_brokers names)
+set(with_brokers names rates)
 set(names_options LABELS root)
 synod_script_folder(COST 30 INPUTS coordinator/client/python)

@@ -56,6 +56,20 @@ TEST_F(SessionTest, NeverMoreInFlightThanTheServerReads) {
   EXPECT_THAT(Sequences(Sent()), ElementsAre(3));
 }
 
+TEST_F(SessionTest, StopsAtEightMebibytesInFlightAndStillPings) {  // L17
+  Make();
+  Open();
+  for (int i = 0; i < 11; ++i) Submit(SetRequest("/a", std::string(1'000'000, 'x'), -1), "a");
+  for (int i = 0; i < 9; ++i) EXPECT_EQ(Sent().requests_size(), 1);
+  now_ += absl::Milliseconds(500);
+  const v1::ClientMessage ping = Sent();
+  EXPECT_EQ(ping.requests_size(), 0);
+  EXPECT_NE(ping.ping(), 0u);
+  Reply(1);
+  EXPECT_THAT(Sequences(Sent()), ElementsAre(10));
+  EXPECT_EQ(Sent().requests_size(), 0);
+}
+
 TEST_F(SessionTest, UnansweredRequestsAreSentAgainAsTheyWereUnderTheirNumbers) {  // S2
   Make();
   Open();
