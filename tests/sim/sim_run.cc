@@ -11,8 +11,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "tests/sim/aging_run.h"
 #include "tests/sim/bare_client.h"
 #include "tests/sim/cast.h"
+#include "tests/sim/count_limits.h"
 #include "tests/sim/fault_plan.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/library_client.h"
@@ -20,6 +22,7 @@
 #include "tests/sim/quorum_model.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/sim_judge.h"
+#include "tests/sim/sim_limits.h"
 
 namespace synod::sim {
 namespace {
@@ -27,6 +30,8 @@ namespace {
 constexpr uint64_t kCostlyChecksEvery = 200;                  // events
 constexpr absl::Duration kLivenessPhase = absl::Seconds(20);  // a client may just have left for half of it
 constexpr uint64_t kOldCopyEvery = 4;                         // seeds
+constexpr uint64_t kAgingEvery = 8;                           // seeds; other ones
+constexpr uint64_t kCountLimitsEvery = 7;                     // seeds
 constexpr size_t kPendingMax = 100'000;                       // messages under way and timers
 
 class Ensemble {
@@ -83,11 +88,16 @@ class Ensemble {
     MakeParents();
     for (const auto& client : cast_.clients) client->Start();
     for (const auto& follower : cast_.followers) follower->Start();
+    // SimLimits deletes all limits, which the judge of the counts does not expect.
+    if (options_.seed % kCountLimitsEvery == 0 && !SeedHasLimits(options_.seed)) count_limits_.Start();
     faults_.Begin();
+    if (SeedHasLimits(options_.seed)) limits_.Begin();
     faults_.PlanDeparture(options_.busy);
     StepUntil(world_.now() + options_.busy, nullptr);
     if (!failure_.empty()) return Result();
     faults_.End();
+    limits_.End();
+    count_limits_.Stop();
     ObserveSurvivors();
     for (const auto& client : cast_.clients) client->Finish();
     const absl::Duration end = world_.now();
@@ -128,6 +138,7 @@ class Ensemble {
       if (++steps_ % kCostlyChecksEvery == 0) {
         CheckBounds();
         CheckSignsOfLife();
+        if (const std::optional<std::string> wrong = count_limits_.Judge()) Fail(*wrong);
       }
       faults_.LookAfter();
       if (options_.verbose) TellLeaders();
@@ -363,9 +374,11 @@ class Ensemble {
   EventTruth truth_;
   RunCounts counts_;
   Cast cast_;
+  CountLimits count_limits_{&world_, &cast_, options_.seed};
   bool parents_there_ = false;
   FaultPlan plan_;
   EnsembleFaults faults_;
+  SimLimits limits_{&world_, &cast_, &plan_, &counts_};
   QuorumModel model_;
   std::map<ServerId, Term> told_;
   Term last_led_term_;
@@ -377,11 +390,12 @@ class Ensemble {
 
 RunResult RunEnsemble(const RunOptions& options) {
   RunResult result = Ensemble(options).Run();
-  if (!result.failure.empty() || options.seed % kOldCopyEvery != 0 || options.crash_point) return result;
-  const RunResult old_copy = RunOldCopy(options);
-  result.failure = old_copy.failure;
-  result.trace ^= old_copy.trace;
-  for (const auto& [name, count] : old_copy.counts) result.counts[name] += count;
+  const bool old_copy = options.seed % kOldCopyEvery == 0;
+  if (!result.failure.empty() || options.crash_point || (!old_copy && options.seed % kAgingEvery != 1)) return result;
+  const RunResult further = old_copy ? RunOldCopy(options) : RunAging(options);
+  result.failure = further.failure;
+  result.trace ^= further.trace;
+  for (const auto& [name, count] : further.counts) result.counts[name] += count;
   return result;
 }
 
