@@ -55,6 +55,14 @@ OPCODES = {
     wire.ADD_WATCH: (USER, PATH + wire.integer(0), "Ok"),
     wire.WHO_AM_I: (USER, b"", "Ok"),
     wire.RECONFIG: (ADMIN, wire.string("") + wire.string("9") + wire.string(None) + wire.long(-1), "Ok"),
+    # ClickHouse Keeper's.
+    500: (USER, READ + bytes(1), "NoNode"),
+    501: (USER, PATH + VERSION, "Ok"),
+    502: (USER, CREATE, "NoNode"),
+    503: (USER, PATH + wire.integer(1), "Ok"),
+    504: (USER, PATH + VERSION + bytes(68), "NoNode"),
+    505: (USER, PATH + VERSION, "Ok"),
+    506: (USER, READ + bytes(3), "NoNode"),
 }
 
 # RPC: level, request, and the status for a caller who is admitted. The Session stream is checked request by request.
@@ -176,9 +184,10 @@ def every_operation_has_a_row(site):
     declared = source("coordinator/server/frontdoor/zookeeper/protocol.h", r"(?s)enum class OpCode.*?\};")[0]
     for opcode in map(int, re.findall(r"= (-?\d+),", declared)):
         with ZooKeeper(server.port) as client:
+            equal(client.get("/keeper/feature_flags"), "Ok")
             if client.call(opcode)[0] != "Unimplemented":
                 offered.add(opcode)
-    equal(offered, set(OPCODES))
+    equal(offered, {*OPCODES, wire.CHECK})  # only ClickHouse may send a check alone
     pool, methods = protos()
     equal(set(methods), {f"synod.v1.{name}" for name in [*RPCS, "Coordination.Session"]})
     equal(
