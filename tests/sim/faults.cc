@@ -84,13 +84,15 @@ void EnsembleFaults::StrikeAny() {
 void EnsembleFaults::OnMoment(SimServer* server, Moment moment) {
   // A damaged log is seldom cut or covered by a snapshot, and has much to get wrong then.
   const bool rare = server->mending() && (moment == Moment::kCut || moment == Moment::kInstall);
-  const uint64_t one_in = rare || (moment == Moment::kUnload && one_moment_in_ != 0) ? 2 : one_moment_in_;
+  const uint64_t one_in = rare || moment == Moment::kUnload ? 2 : one_moment_in_;
   if (one_in == 0 || ended_) return;
   const int number = kFirstInterruption + moments_++;
   Random dice = plan_->Dice(number);
   if (!dice.OneIn(one_in) || !plan_->Strikes(number)) return;
   // Not inside of what it does; before, while or after others hear of it.
-  world_->At(absl::Microseconds(dice.Below(dice.OneIn(2) ? 1'000 : 10'000)), [this, server, moment, dice] {
+  uint64_t within_us = 300;  // the transfer that follows an unload is short
+  if (moment != Moment::kUnload) within_us = dice.OneIn(2) ? 1'000 : 10'000;
+  world_->At(absl::Microseconds(dice.Below(within_us)), [this, server, moment, dice] {
     if (ended_ || !server->up() || server->paused()) return;
     ++Count(absl::StrCat("interrupted at ", MomentName(moment)));
     say_(absl::StrCat("interrupt server ", server->id().value(), " at ", MomentName(moment)));
@@ -107,8 +109,15 @@ void EnsembleFaults::Interrupt(SimServer& server, Moment moment) {
     return;
   }
   // The sender is lost, and the server has to get a tree from elsewhere (D9).
-  if (SimServer* leader = cast_->Leader(); moment == Moment::kUnload && leader != nullptr && !dice_.OneIn(3))
-    return Stop(*leader, dice_.Between(50, 5000));
+  if (SimServer* leader = cast_->Leader(); moment == Moment::kUnload && leader != nullptr && !dice_.OneIn(4)) {
+    if (dice_.OneIn(3)) return Stop(*leader, dice_.Between(50, 5000));
+    const uint64_t alone_ms = dice_.Between(2500, 5000);
+    for (const auto& other : cast_->servers) {
+      if (other.get() != leader && other.get() != &server) network_->Block(other->id(), server.id());
+    }
+    world_->At(absl::Milliseconds(alone_ms), [this] { network_->HealAll(); });
+    return Stop(*leader, alone_ms, Death::kKill);
+  }
   switch (dice_.Below(4)) {
     case 0:
       return Stop(server, dice_.Between(50, 1500));

@@ -178,7 +178,8 @@ class OldCopyRun {
 
   void CheckHistories() {
     for (SimServer* server : all_) {
-      if (!server->up()) continue;
+      // An unloaded tree is compared when it is back (D9).
+      if (!server->up() || !server->state_machine()->loaded()) continue;
       Names names = NamesOf(server);
       if (!std::ranges::includes(names, applied_[server->id()]))
         Fail(absl::StrCat("server ", server->id().value(), " has discarded writes that it had applied (D15)"));
