@@ -192,10 +192,8 @@ absl::Status Server::Impl::Build() {
   deps.syncs = &syncs;
   deps.random = &random;
   deps.dispose = [this](statemachine::DiscardedState state) {
-    worker.Post([old = std::optional(std::move(state))]() mutable {
-      old.reset();
-      ReturnFreedMemory();  // before the worker builds the next tree, perhaps in another arena (D9)
-    });
+    worker.Post([old = std::move(state)] {});
+    worker.Post([] { ReturnFreedMemory(); });  // before the worker builds the next tree, perhaps in another arena (D9)
   };
   deps.close_segment = [this](std::shared_ptr<storage::File> file) { worker.Post([old = std::move(file)] {}); };
   SYNOD_ASSIGN_OR_RETURN(disk, OpenDisk(config, deps));
