@@ -99,6 +99,13 @@ def test_a_users_keeper_znodes_are_theirs_and_do_not_reach_clickhouse(site):
         assert value(client, "/keeper/availability_zone") == "NoNode"
 
 
+def test_only_clickhouses_handshakes_raise_the_state_machine_version(site):
+    server, = site.start_ensemble(1)
+    for read_only, expected in ((False, b"\xd4\xae\x00"), (None, ALL_FLAGS), (False, ALL_FLAGS)):
+        with ZooKeeper(server.port, read_only=read_only) as client:
+            assert value(client, FLAGS_PATH) == expected
+
+
 def test_ttls_are_not_announced_while_they_are_off(site):
     server, = site.start_ensemble(1, {"extendedTypesEnabled": "false"})
     with ZooKeeper(server.port, read_only=True) as client:

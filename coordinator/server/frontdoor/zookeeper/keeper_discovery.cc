@@ -99,6 +99,8 @@ void KeeperDiscovery::OnConnect(const ConnectFrame& frame, const KeeperOptions& 
   dialect_ = {.keeper_opcodes = options.enabled, .keeper_client = frame.xid64, .xid64 = frame.xid64};
   // ClickHouse never resumes a session, and always accepts a read-only server.
   clickhouse_handshake_ = frame.xid64 || frame.request.may_read_only;
+  // Its older releases send no read-only flag.
+  may_raise_version_ = options.enabled && (clickhouse_handshake_ || !frame.has_read_only);
   if (frame.xid64) {
     phase_ = Phase::kDiscovered;
   } else if (frame.request.session == SessionId(0)) {
@@ -119,7 +121,7 @@ void KeeperDiscovery::Inspect(const statemachine::StateMachine& state, DecodedRe
   request->shape.more->keeper_znode = znode;
   // The client keeps the flags for its whole session, so the ensemble must be bound to them first (L6). If the version
   // cannot be raised now, fewer are announced.
-  if (znode == KeeperZnode::kFeatureFlags && dialect_.keeper_opcodes && !AppliesKeeperWrites(state)) {
+  if (znode == KeeperZnode::kFeatureFlags && may_raise_version_ && !AppliesKeeperWrites(state)) {
     request->operation.emplace<service::EnableKeeperWrites>();
   } else {
     request->operation.emplace<service::Unintelligible>().error = tree::Error::kOk;

@@ -44,6 +44,7 @@ class KeeperDiscovery {
 
   Phase phase_ = Phase::kOrdinary;
   bool clickhouse_handshake_ = false;
+  bool may_raise_version_ = false;  // that ends the way back to 0.4, which a look with zkCli.sh must not
   Dialect dialect_;
 };
 
