@@ -60,6 +60,7 @@ absl::StatusOr<LimitSubject> ParseLimitSubject(std::string_view text) {
   std::string_view id = text;
   const std::string_view scheme = TakeField(&id, ':');
   const std::string_view shown = text.substr(0, scheme == "digest" ? text.find(':', scheme.size() + 1) : text.size());
+  if (scheme == kDefaultSubject) return BadSubject(shown, "to give this address a limit of its own, use ip:ADDRESS");
   const Scheme* known = scheme == "world" ? nullptr : FindScheme(scheme);
   if (known == nullptr || id.empty())
     return BadSubject(shown, "use default, ip:ADDRESS[/BITS], digest:USER[:HASH], sasl:NAME or x509:SUBJECT");

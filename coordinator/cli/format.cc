@@ -200,9 +200,13 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
     case ErrorCode::kTimeout:
     case ErrorCode::kUnavailable:
       if (error.message.starts_with("cannot connect to any server")) return error.message;  // TLS has said why
+      if (error.message.find(": overloaded: ") != std::string::npos) {  // in the list of servers tried
+        text = "a coordinator is overloaded or at a limit: see `synod health` and `synod limit list`";
+        break;
+      }
       text =
           "no quorum, or no coordinator responded in time: check --servers, start the coordinators that are down "
-          "(see `synod ensemble status`), or increase --timeout";
+          "(see `synod ensemble status`), see whether `synod limit list` shows a delay, or increase --timeout";
       break;
     case ErrorCode::kSessionExpired:
       text += ": the session expired and its ephemeral znodes were deleted";

@@ -220,6 +220,7 @@ def the_manual_s_commands_set_limits_and_are_audited(ensemble):
     check("sasl:solr has no limits" in refused.stderr, refused.stderr)
     for words, error in ((("default",), "needs one of"), (("default", "--requests", 0), "from 1"), (("default", "--watches", "1K"), '"1K"'),
                          (("default", "--write-bytes", "-5"), '"-5"'), (("alice", "--watches", 1), "not a valid subject"),
+                         (("default:127.0.0.1", "--watches", 1), "use ip:ADDRESS"),
                          (("digest:alice:secret", "--watches", 1), "not by a password")):
         said = site.synod("limit", "set", *words, admin=True, code=2).stderr
         check(error in said and "secret" not in said, f"{words}: {said}")
