@@ -9,6 +9,7 @@
 #include "coordinator/base/log.h"
 #include "coordinator/base/server_number.h"
 #include "coordinator/raft/node/history_check.h"
+#include "coordinator/raft/node/state_unloader.h"
 
 namespace synod::node {
 namespace {
@@ -59,6 +60,11 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
                    OnInstalled(meta, std::move(state));
                  },
                  [this](absl::Status status) { Fatal(std::move(status)); }}),
+      unloader_(std::make_unique<StateUnloader>(
+          StateUnloader::Options{config.unload_from_bytes, config.snapshot_chunk_bytes},
+          StateUnloader::Dependencies{deps_.loop, deps_.worker, deps_.snapshots, deps_.state_machine, &scheduler_,
+                                      &receiver_, &peers_, [this] { deps_.observer->OnStateUnloaded(); },
+                                      [this](absl::Status status) { Fatal(std::move(status)); }})),
       repairs_(deps_.log, deps_.transport, &peers_),
       digests_(config.core.self, config.digest_every, deps_.state_machine, deps_.transport, &peers_),
       roster_(config.core.self, config.seeds, {deps_.transport, deps_.state_machine, &peers_, &member_, &sender_}) {}
@@ -91,6 +97,7 @@ void Node::Stop() {
   scheduler_.Stop();
   sender_.Stop();
   receiver_.Stop();
+  unloader_->Stop();
 }
 
 void Node::PrepareStop(absl::AnyInvocable<void()> done) {
@@ -179,6 +186,7 @@ void Node::OnTick() {
   if (!Durable(writer_.MaybeWriteMark(now, core_->commit()))) return;
   repairs_.Tick(Now(), *core_);
   sender_.Tick(now);
+  unloader_->Tick(*core_, now);
   KeepRoster(now);
   if (!receiver_.finishing() && scheduler_.IsDue())
     scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
@@ -223,7 +231,7 @@ void Node::Drain() {
   if (!fatal_) MaybeResubmit();
   if (!fatal_) {
     proposer_.Flush(*core_);
-    barriers_.OnApplied(deps_.state_machine->applied_index());
+    if (deps_.state_machine->loaded()) barriers_.OnApplied(deps_.state_machine->applied_index());
     if (!fatal_) writer_.MaybeSync();
     if (proposer_.TakeDrained()) deps_.observer->OnQueueDrained();
   }
@@ -349,10 +357,12 @@ void Node::MaybeResubmit() {
 }
 
 interfaces::Shortage Node::ShortOf() const {
-  if (config_.memory_limit_bytes != 0 && deps_.state_machine->memory_bytes() > config_.memory_limit_bytes)
-    return interfaces::Shortage::kMemory;
+  // The disk comes first, because it admits less.
   const bool room = core_ ? peers_.MajorityHasRoom(core_->configuration(), self(), DiskLow()) : !DiskLow();
-  return room ? interfaces::Shortage::kNone : interfaces::Shortage::kDisk;
+  if (!room) return interfaces::Shortage::kDisk;
+  const size_t limit = config_.memory_limit_bytes;
+  return limit != 0 && deps_.state_machine->memory_bytes() > limit ? interfaces::Shortage::kMemory
+                                                                   : interfaces::Shortage::kNone;
 }
 
 void Node::ReadBarrier(absl::AnyInvocable<void(bool)> done) {
@@ -419,6 +429,8 @@ NodeStatus Node::Status() const {
     status.refusal = "this server is not in the ensemble's roster; connect to another server";
   } else if (core_ && !core_->configuration().IsMember(config_.core.self)) {
     status.refusal = "this server is catching up and is not a member of the ensemble yet; connect to another server";
+  } else if (!deps_.state_machine->loaded()) {
+    status.refusal = "this server is catching up from a snapshot and has no tree in memory; connect to another server";
   } else if (core_ && core_->left_behind()) {
     status.refusal = "this server cannot follow the new leader while its log sync hangs; check its disk";
   }

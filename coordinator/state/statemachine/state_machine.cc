@@ -1,7 +1,6 @@
 #include "coordinator/state/statemachine/state_machine.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -10,6 +9,7 @@
 #include "coordinator/base/server_number.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/raft/roster/roster.h"
+#include "coordinator/state/statemachine/admission.h"
 #include "coordinator/state/statemachine/applier.h"
 #include "coordinator/state/statemachine/config_node.h"
 #include "coordinator/state/statemachine/state.h"
@@ -23,33 +23,6 @@ constexpr int64_t kRecordCostNs = 1000;
 // their slots are requested together.
 constexpr size_t kPrefetchFromNodes = 50'000;
 constexpr size_t kPrefetchCommands = 16;
-
-// Whether the command leaves less data in the znodes that exist, and adds none. Like deletes, such writes cannot go on
-// for ever, so they do not use up a disk's reserve. Brokers end transactions with them (T11).
-bool ShrinksData(const tree::DataTree& tree, std::string_view bytes) {
-  absl::StatusOr<Command> command = DecodeCommand(bytes);
-  if (!command.ok()) return false;
-  std::vector<TreeOp> ops;
-  if (auto* multi = std::get_if<MultiOp>(&command->operation)) ops = std::move(multi->ops);
-  if (auto* set = std::get_if<SetDataOp>(&command->operation)) ops.emplace_back(std::move(*set));
-  std::set<std::string_view> paths;
-  int64_t freed = 0;
-  const auto replace = [&](std::string_view path, const NodeData& data) {
-    tree::Stat stat;
-    if (!paths.insert(path).second || tree.Exists(access::Caller::Unrestricted(), path, &stat) != tree::Error::kOk)
-      return false;
-    freed += stat.data_length - static_cast<int64_t>(data ? data->size() : 0);
-    return true;
-  };
-  const auto counted = [&](const TreeOp& op) {
-    if (const auto* set = std::get_if<SetDataOp>(&op)) return replace(set->path, set->data);
-    if (const auto* create = std::get_if<CreateOp>(&op))
-      return create->on_existing == OnExisting::kSet && replace(create->path, create->data);
-    if (const auto* removal = std::get_if<DeleteOp>(&op)) return !removal->missing_ok && replace(removal->path, {});
-    return std::holds_alternative<CheckOp>(op);
-  };
-  return std::ranges::all_of(ops, counted) && freed > 0;
-}
 
 class Loader final : public interfaces::StateLoader {
  public:
@@ -79,13 +52,15 @@ class Loader final : public interfaces::StateLoader {
 }  // namespace
 
 DiscardedState::DiscardedState(std::unique_ptr<State> state) : state_(std::move(state)) {}
+DiscardedState::DiscardedState(std::unique_ptr<tree::DataTree> tree) : tree_(std::move(tree)) {}
 DiscardedState::~DiscardedState() = default;
 DiscardedState::DiscardedState(DiscardedState&&) noexcept = default;
 
 StateMachine::StateMachine(StateMachineOptions options)
     : options_(std::move(options)),
       state_(std::make_unique<State>(options_.watch_window_bytes)),
-      applier_(NewApplier()) {}
+      applier_(NewApplier()),
+      admission_(std::make_unique<Admission>()) {}
 StateMachine::~StateMachine() = default;
 
 std::unique_ptr<Applier> StateMachine::NewApplier() {
@@ -109,9 +84,13 @@ access::Caller StateMachine::CallerOf(SessionId session) const {
 
 Zxid StateMachine::last_zxid() const { return state_->counters.zxid; }
 SessionId StateMachine::next_session_id() const { return state_->counters.next_session; }
+uint64_t StateMachine::EphemeralsOfTenant(std::string_view tenant) const { return state_->ephemeral_counts.Of(tenant); }
+void StateMachine::CheckInvariants() const {
+  if (loaded()) state_->ephemeral_counts.CheckInvariants(*state_);
+}
 uint64_t StateMachine::ComputeDigest() const { return state_->ComputeDigest(); }
 uint64_t StateMachine::log_clock_us() const { return state_->counters.log_clock_us; }
-uint64_t StateMachine::digest() const { return state_->digest(); }
+uint64_t StateMachine::digest() const { return unloaded_digest_ ? *unloaded_digest_ : state_->digest(); }
 uint32_t StateMachine::digest_version() const { return kDigestVersion; }
 uint32_t StateMachine::version_in_force() const { return state_->counters.version; }
 size_t StateMachine::changed_records() const { return state_->changed_records(); }
@@ -125,6 +104,8 @@ std::optional<std::string_view> StateMachine::Setting(std::string_view name) con
 
 absl::Status StateMachine::Apply(LogIndex index, Term term, const interfaces::CommandBatch& batch) {
   SYNOD_CHECK_EQ(index, applied_index_ + 1) << "entries are applied one by one";
+  SYNOD_CHECK(loaded());
+  if (term != applied_term_) *admission_ = {};  // what is left of an earlier term is never applied
   uint64_t& clock = state_->counters.log_clock_us;
   clock = std::max(clock, batch.times.log_clock_us);
   const std::vector<std::string_view>& commands = batch.commands;
@@ -134,6 +115,7 @@ absl::Status StateMachine::Apply(LogIndex index, Term term, const interfaces::Co
       for (size_t k = i; k < std::min(i + kPrefetchCommands, commands.size()); ++k)
         state_->tree->Prefetch(PeekPath(commands[k]));
     }
+    admission_->Forget(commands[i]);  // first, as an observer may submit the next command
     SYNOD_RETURN_IF_ERROR(applier_->Apply(batch.times, commands[i], observer_));
   }
   applied_index_ = index;
@@ -143,11 +125,14 @@ absl::Status StateMachine::Apply(LogIndex index, Term term, const interfaces::Co
 
 void StateMachine::Skip(LogIndex index, Term term) {
   SYNOD_CHECK_EQ(index, applied_index_ + 1) << "entries are applied one by one";
+  SYNOD_CHECK(loaded());
+  if (term != applied_term_) *admission_ = {};
   applied_index_ = index;
   applied_term_ = term;
 }
 
 interfaces::SnapshotMeta StateMachine::CloseSnapshot() {
+  SYNOD_CHECK(loaded());
   state_->CloseChanges();
   interfaces::SnapshotMeta meta;
   meta.index = applied_index_;
@@ -172,17 +157,32 @@ void StateMachine::Install(std::unique_ptr<interfaces::StateLoader> loader, cons
   std::unique_ptr<State> loaded = static_cast<Loader*>(loader.get())->Take();
   std::unique_ptr<State> old = std::exchange(state_, std::move(loaded));
   applier_ = NewApplier();
+  *admission_ = {};
   applied_index_ = meta.index;
   applied_term_ = meta.term;
+  unloaded_digest_.reset();
   if (options_.dispose) options_.dispose(DiscardedState(std::move(old)));
   if (observer_ != nullptr) observer_->OnInstalled();
 }
 
+void StateMachine::Unload() {
+  SYNOD_CHECK(loaded());
+  unloaded_digest_ = state_->digest();
+  std::unique_ptr<tree::DataTree> old = std::exchange(state_->tree, std::make_unique<tree::DataTree>(&state_->acls));
+  applier_ = NewApplier();
+  if (options_.dispose) options_.dispose(DiscardedState(std::move(old)));
+}
+
 std::string StateMachine::AdmitCommand(std::string command, interfaces::Shortage shortage) {
-  if (shortage == interfaces::Shortage::kVersion)
+  if (shortage == interfaces::Shortage::kNone) {
+    admission_->EndShortage();
+    return command;
+  }
+  if (shortage == interfaces::Shortage::kVersion) {
+    admission_->Forget(command);
     return EncodeRefusalOf(command, tree::Error::kTooLarge).value_or(std::move(command));
-  if (shortage == interfaces::Shortage::kNone || PeekGrowth(command) != CommandGrowth::kGrows) return command;
-  if (ShrinksData(tree(), command)) return command;
+  }
+  if (admission_->Admit(*state_, command, shortage)) return command;
   const tree::Error refusal =
       shortage == interfaces::Shortage::kDisk ? tree::Error::kRefusedDisk : tree::Error::kRefusedMemory;
   return EncodeRefusalOf(command, refusal).value_or(std::move(command));

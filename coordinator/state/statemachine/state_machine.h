@@ -22,23 +22,26 @@
 namespace synod::statemachine {
 
 struct State;  // state.h: all that a snapshot holds
+class Admission;
 class Applier;
 struct RestorePlan;  // restore.h
 
-// The state that an Install replaced. With a million znodes its destructor takes a good part of a second: free it off
-// the loop.
+// The state that an Install replaced, or the tree that Unload gave up. With a million znodes its destructor takes a
+// good part of a second: free it off the loop.
 class DiscardedState {
  public:
   explicit DiscardedState(std::unique_ptr<State> state);
+  explicit DiscardedState(std::unique_ptr<tree::DataTree> tree);
   ~DiscardedState();
   DiscardedState(DiscardedState&&) noexcept;
 
  private:
   std::unique_ptr<State> state_;
+  std::unique_ptr<tree::DataTree> tree_;
 };
 
 struct StateMachineOptions {
-  // Where Install hands the old state. Unset: freed at once.
+  // Where Install and Unload hand the old state. Unset: freed at once.
   std::function<void(DiscardedState)> dispose;
   // Tests of upgrades only (L6): the newest version this "code" knows.
   uint32_t version_known = kVersionKnown;
@@ -67,7 +70,8 @@ struct StateMachineOptions {
 // max_data_bytes; "ACL": kInvalidAcl as access::FixUp judges the list by the caller's identities):
 //   create       kUnimplemented (a mode with TTL while extended_types is off); kBadArguments (ttl_ms outside 1 to
 //                kMaxTtlMs with such a mode, or not 0 with another; on_existing with a sequential mode; ephemeral
-//                without session); size; kBadArguments (no "/" in the path, or NUL); ACL; then DataTree::Create's:
+//                without session); size; kBadArguments (no "/" in the path, or NUL); ACL; kLimitExceeded (a new
+//                ephemeral node beyond a tenant's limit, from version 6 on); then DataTree::Create's:
 //                kNoNode (parent), kNoAuth (CREATE on it), kBadArguments (path rules), kNodeExists,
 //                kNoChildrenForEphemerals, kQuotaExceeded.
 //                kKeep: kNodeExists is a success without `created`, with the Stat for whom READ is granted. kSet: the
@@ -80,6 +84,12 @@ struct StateMachineOptions {
 //   delete tree  size; kTooLarge (the command's delete-trees took kMaxTreeDelete nodes already); DataTree's:
 //                kBadArguments, kNoNode (parent), kNoAuth (DELETE on it), kNoNode, kBadVersion, kTooLarge (more nodes
 //                than max_nodes, or than is left of kMaxTreeDelete; not if partial), kNoAuth (a node below)
+//   check not exists  as check, but kNoNode and kBadVersion are a success, and a success is kNodeExists
+//   check stat   as check; then kBadVersion (a field of the Stat)
+//   try remove   as delete, but kNoNode, kBadVersion and kNotEmpty are a success that deleted 0
+//   remove recursive  size; kBadArguments, kNoAuth (DELETE on the parent), kNotEmpty (more nodes than max_nodes, or
+//                than is left of kMaxTreeDelete), kNoAuth (DELETE on a node of the subtree), kNotEmpty (their paths).
+//                A missing node or parent is a success that deleted 0.
 //   multi        per operation as above; before that, for the operation that passes the count or the bytes that the
 //                command's version allows (limits.h): kTooLarge. The first that fails decides and undoes all.
 //   txn          kTooLarge (more than kMaxCompares). Per compare, all of them, in order: kTooLarge (the sum of their
@@ -100,7 +110,8 @@ struct StateMachineOptions {
 //   expire session  kSessionExpired (unknown or closing), kSessionMoved (generation is not `seen`, S5)
 //   continue close  kSessionExpired (unknown), kBadArguments (not closing)
 //   remove idle  kTooLarge (path), then DataTree::RemoveIdle's: kBadArguments (path rules), kNoNode, kBadVersion (of
-//                czxid or mzxid), kNotEmpty, kBadArguments (not of that kind, never used, or its time is not over)
+//                czxid or mzxid), kNotEmpty, kBadArguments (not of that kind, its time is not over, or a container
+//                that never had a child; from kUnusedContainerVersion on, one that had)
 //   raise version   none
 //   set setting  kBadArguments (empty name, or the mirror's), kTooLarge, kBadVersion (the membership, after an online
 //   change) begin mirror  kBadArguments (caller 0), kTooLarge (source), kBadVersion (finished), kNotEmpty (user znodes)
@@ -129,6 +140,8 @@ class StateMachine final : public interfaces::StateMachine {
   const access::IdentityTable& identities() const;
   const EventWindow& window() const;
   const Settings& settings() const;
+  // Of a tenant with a limit on them, in the whole ensemble (L15).
+  uint64_t EphemeralsOfTenant(std::string_view tenant) const;
   // Whom reads are judged by, under the present settings (super user, skip_acl). `who` must outlive the view; the
   // second one's is good until the next Apply or Install. An unknown session is nobody.
   access::Caller CallerOf(const access::IdentitySet& who) const;
@@ -136,6 +149,7 @@ class StateMachine final : public interfaces::StateMachine {
   Zxid last_zxid() const;  // of the last applied command; the first is 1
   SessionId next_session_id() const;
   std::optional<std::string_view> Setting(std::string_view name) const;
+  void CheckInvariants() const;    // recomputes the derived counts; for tests and the simulator
   uint64_t ComputeDigest() const;  // from scratch; equals digest()
 
   // Turns the state into the first state of a new ensemble (K5 to K7), outside of any log and without telling the
@@ -161,9 +175,12 @@ class StateMachine final : public interfaces::StateMachine {
   size_t changed_records() const override;
   std::unique_ptr<interfaces::StateLoader> NewLoader() override;
   void Install(std::unique_ptr<interfaces::StateLoader> loader, const interfaces::SnapshotMeta& meta) override;
+  // Leaves a new ensemble's tree in place, which no client may be shown. Sessions, settings and counters stay.
+  void Unload() override;
+  bool loaded() const override { return !unloaded_digest_.has_value(); }
   size_t memory_bytes() const override;
-  // Refuses what PeekGrowth (command_codec.h) says grows, when growth is refused. Deletes, writes that shorten
-  // data, checks, syncs and everything about sessions go on. Shortage::kVersion refuses any command, with kTooLarge.
+  // In a shortage of memory or disk space, refuses what Admission (admission.h) does. Shortage::kVersion refuses any
+  // command, with kTooLarge. Commands must be admitted in the order in which they are logged.
   std::string AdmitCommand(std::string command, interfaces::Shortage shortage) override;
   uint32_t VersionOf(std::string_view command) const override { return PeekVersion(command); }
   std::string_view EncodedRoster() const override { return Setting(kRosterSetting).value_or(std::string_view()); }
@@ -177,8 +194,10 @@ class StateMachine final : public interfaces::StateMachine {
   ApplyObserver* observer_ = nullptr;
   std::unique_ptr<State> state_;
   std::unique_ptr<Applier> applier_;
+  std::unique_ptr<Admission> admission_;
   LogIndex applied_index_;
   Term applied_term_;
+  std::optional<uint64_t> unloaded_digest_;  // from Unload until Install
 };
 
 }  // namespace synod::statemachine

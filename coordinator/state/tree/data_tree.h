@@ -73,6 +73,22 @@ struct IdleNode {
   std::string path;
   Zxid czxid;
   Zxid mzxid;
+  bool unused = false;  // a container that has never had a child
+};
+
+// Which childless znodes are due for removal (L5). A snapshot stores no time for a container, so its age is given by
+// the zxid since which it has been idle.
+struct IdleBounds {
+  uint64_t log_clock_us = 0;  // TTL znodes whose TTL is over by then
+  Zxid emptied = Zxid(0);     // containers whose last child was deleted at this zxid or before
+  Zxid unused = Zxid(0);      // containers that never had a child, and were last written at this zxid or before
+};
+
+// The znodes whose removal depends on the passing of time.
+struct AgingZnodes {
+  size_t ttl_znodes = 0;  // with or without children
+  Zxid last_emptied;      // the highest such zxid (see IdleBounds) of any container; 0: there is none
+  Zxid last_unused;
 };
 
 // A quota that a change left exceeded (section 18). A soft limit: a warning is all. -1: no limit.
@@ -136,12 +152,13 @@ class DataTree {
   bool DeleteEphemerals(const ChangeContext& context, SessionId owner, size_t max_nodes,
                         uint64_t max_path_bytes = UINT64_MAX);
   // Deletes a container or TTL node if it is still the one that the leader saw: kNoNode, kBadVersion (czxid or mzxid
-  // changed), kNotEmpty, kBadArguments (not of that kind, never used, or its time is not over).
+  // changed), kNotEmpty, kBadArguments (not of that kind, `unused` is wrong, or its time is not over).
   Error RemoveIdle(const ChangeContext& context, const IdleNode& node);
 
-  // Nodes to be removed by now, at most `max`: containers that had children, and none for `container_idle_us`; TTL
-  // nodes without children whose TTL is over. In the order in which they fell due. Costs what it returns.
-  std::vector<IdleNode> FindIdle(uint64_t log_clock_us, uint64_t container_idle_us, size_t max) const;
+  // At most `max` znodes that are due. TTL znodes, emptied containers and unused containers take turns, and each kind
+  // comes in the order in which it fell due. Costs what it returns.
+  std::vector<IdleNode> FindIdle(const IdleBounds& bounds, size_t max) const;
+  AgingZnodes Aging() const;
 
   // ---- restore (K7) ----
   // The largest gap that overflows no 32-bit version or sequence number, and a znode that sets this limit.
@@ -226,6 +243,8 @@ class DataTree {
                   size_t visit_max, const std::function<bool(std::string_view name)>& matches,
                   std::vector<std::string>* paths, std::string* next) const;
   size_t EphemeralCount(SessionId owner) const;
+  // From now on appends to `owners` each session whose EphemeralCount changes, also in a rollback. Null stops that.
+  void ReportEphemeralChanges(std::vector<SessionId>* owners);
   struct ChildSize {
     std::string_view name;
     bool readable = false;

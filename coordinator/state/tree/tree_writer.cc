@@ -16,9 +16,9 @@ int32_t NextVersion(int32_t version, uint32_t step = 1) {
   return next == -1 ? 0 : next;
 }
 
-BlobFields BlobFieldsOf(std::string_view path, const ZnodeRecord& record) {
+BlobFields BlobFieldsOf(std::string_view name, const ZnodeRecord& record) {
   BlobFields fields;
-  fields.name = BaseName(path);
+  fields.name = name;
   fields.data = record.data.value_or(std::string_view());
   fields.aversion = record.aversion;
   fields.acl = record.acl;
@@ -80,18 +80,20 @@ void TreeWriter::SetFields(Handle handle, const ZnodeRecord& record) {
   }
 }
 
-Handle TreeWriter::LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
-  Handle handle = AddNode(parent, path, BlobFieldsOf(path, record), record.kind, !record.data.has_value());
+Handle TreeWriter::LoadNode(Handle parent, std::string_view path, std::string_view name, const ZnodeRecord& record) {
+  const BlobFields fields = BlobFieldsOf(name, record);
+  const Directory* const above = parent == kNoHandle ? nullptr : store_.directory(parent);
+  Handle handle = AddNode(parent, path, fields, record.kind, !record.data.has_value());
   SetFields(handle, record);
-  const uint64_t path_hash = store_.PathHash(handle);
-  table_.AttachLoaded(handle, path_hash);
-  digest_ += store_.Digest(handle, path_hash, NodeStore::Fields(store_.at(handle)));
+  const uint64_t path_hash = above != nullptr ? ChildPathHash(above->path_hash, name) : store_.PathHash(handle);
+  table_.AttachLoaded(handle, path_hash, fields.data.size());
+  digest_ += store_.Digest(handle, path_hash, fields);
   return handle;
 }
 
 void TreeWriter::InsertNode(Handle parent, std::string_view path, const ZnodeRecord& record) {
   SYNOD_CHECK(!transaction_.has_value());
-  Handle handle = AddNode(parent, path, BlobFieldsOf(path, record), record.kind, !record.data.has_value());
+  Handle handle = AddNode(parent, path, BlobFieldsOf(BaseName(path), record), record.kind, !record.data.has_value());
   SetFields(handle, record);
   table_.Attach(handle);
   quotas_.OnCreated(handle, path);
@@ -100,13 +102,13 @@ void TreeWriter::InsertNode(Handle parent, std::string_view path, const ZnodeRec
   quotas_.ForgetUsage();
 }
 
-void TreeWriter::ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record, uint64_t log_clock_us) {
+void TreeWriter::ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record) {
   SYNOD_CHECK(!transaction_.has_value());
   changes_.BeforeChange(handle);
   table_.LeaveKindIndex(handle);
   digest_ -= Digest(handle);
   Znode& node = store_.at(handle);
-  const BlobFields fields = BlobFieldsOf(path, record);
+  const BlobFields fields = BlobFieldsOf(BaseName(path), record);
   const size_t growth = fields.data.size() - NodeStore::Fields(node).data.size();  // wraps
   // The new blob first: the record's data may lie in the old one.
   char* old_blob = std::exchange(node.blob, store_.NewBlob(fields, record.kind));
@@ -116,7 +118,6 @@ void TreeWriter::ReplaceNode(Handle handle, std::string_view path, const ZnodeRe
   node.kind = record.kind;
   node.flags = record.data.has_value() ? node.flags & ~Znode::kNullData : node.flags | Znode::kNullData;
   SetFields(handle, record);
-  if (store_.directory(handle) != nullptr) node.directory->childless_since = log_clock_us;
   digest_ += Digest(handle);
   data_bytes_ += growth;
   if (growth != 0) store_.AddBelow(node.parent, 0, growth);
@@ -179,7 +180,7 @@ Handle TreeWriter::CreateNode(const ChangeContext& context, Handle parent, std::
   node.ctime_ms = node.mtime_ms = context.wall_ms;
   if (kind == NodeKind::kEphemeral) node.ephemeral_owner = args.ephemeral_owner.value();
   table_.Attach(handle);
-  // After Attach, which would otherwise look for an unused container in the idle index.
+  // After Attach, which finds the parent in the idle index by these fields.
   d.create_counter = store_.NextSequence(parent) + 1;
   d.pzxid = context.zxid.value();
   digest_ += store_.FieldsDigest(parent) + Digest(handle);
@@ -200,11 +201,9 @@ void TreeWriter::RemoveNode(const ChangeContext& context, Handle handle, std::st
   delta.node = handle;
   delta.old_parent_pzxid = d.pzxid;
   delta.old_parent_counter = d.create_counter;
-  delta.old_parent_childless_since = d.childless_since;
   delta.tombstone = changes_.BeforeDelete(handle, path);
   digest_ -= Digest(handle) + store_.FieldsDigest(parent);
   d.pzxid = std::max(d.pzxid, context.zxid.value());
-  d.childless_since = context.log_clock_us;
   digest_ += store_.FieldsDigest(parent);
   data_bytes_ -= path.size() + NodeStore::Fields(store_.at(handle)).data.size();
   table_.Detach(handle);
@@ -265,14 +264,13 @@ void TreeWriter::SetNodeAcl(Handle handle, AclId acl) {
   digest_ += Digest(handle);
 }
 
-void TreeWriter::SetSequence(const ChangeContext& context, Handle handle, uint64_t next) {
+void TreeWriter::SetSequence(Handle handle, uint64_t next) {
   SYNOD_CHECK(!transaction_.has_value());
   changes_.BeforeChange(handle);
   table_.LeaveIdle(handle);
   digest_ -= store_.FieldsDigest(handle);
   Directory& d = store_.EnsureDirectory(handle);
   d.create_counter = next;
-  d.childless_since = context.log_clock_us;
   digest_ += store_.FieldsDigest(handle);
   table_.EnterIdle(handle);
 }
@@ -363,7 +361,6 @@ void TreeWriter::UndoDeleted(const Delta& delta) {
   Directory& d = store_.EnsureDirectory(node.parent);
   d.pzxid = delta.old_parent_pzxid;
   d.create_counter = delta.old_parent_counter;
-  d.childless_since = delta.old_parent_childless_since;
   // Its kQuota flag is still right: changes are undone in reverse, so the limits are those at its deletion.
   bool limits = (node.flags & Znode::kLimits) != 0;
   if (!delta.tombstone && !limits) return;

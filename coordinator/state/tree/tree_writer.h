@@ -34,7 +34,7 @@ class TreeWriter {
   // Fill an empty tree: as a new one, or znode by znode from a snapshot, parents first. LoadNode leaves the path
   // index (ZnodeTable::IndexLoaded) and the quotas to the caller.
   void AddSystemNodes();
-  Handle LoadNode(Handle parent, std::string_view path, const ZnodeRecord& record);
+  Handle LoadNode(Handle parent, std::string_view path, std::string_view name, const ZnodeRecord& record);
 
   Handle CreateNode(const ChangeContext& context, Handle parent, std::string_view path, const CreateArgs& args);
   void RemoveNode(const ChangeContext& context, Handle handle, std::string_view path);
@@ -42,11 +42,11 @@ class TreeWriter {
                std::optional<std::string_view> data);
   void SetNodeAcl(Handle handle, AclId acl);
   // These cannot be part of a transaction.
-  void SetSequence(const ChangeContext& context, Handle handle, uint64_t next);
+  void SetSequence(Handle handle, uint64_t next);
   void AdvanceNode(const ChangeContext& context, Handle handle, uint32_t gap);
   // These three change no other znode and add no event.
   void InsertNode(Handle parent, std::string_view path, const ZnodeRecord& record);
-  void ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record, uint64_t log_clock_us);
+  void ReplaceNode(Handle handle, std::string_view path, const ZnodeRecord& record);
   void EraseNode(Handle handle, std::string_view path);
   void AddEvent(EventType type, const ChangeContext& context, std::string_view path, Handle handle);
   void AddQuotaExcess(QuotaExcess excess) { quota_excesses_.push_back(std::move(excess)); }
@@ -79,7 +79,6 @@ class TreeWriter {
     int32_t old_version = 0;
     int64_t old_parent_pzxid = 0;
     uint64_t old_parent_counter = 0;
-    uint64_t old_parent_childless_since = 0;
     char* old_blob = nullptr;
     int64_t old_mzxid = 0;
     int64_t old_mtime_ms = 0;

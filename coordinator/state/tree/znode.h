@@ -34,7 +34,6 @@ struct Directory {
   uint64_t path_hash = 0;         // of this node, so that a child's takes one step
   uint64_t descendants = 0;       // all nodes below
   uint64_t descendant_bytes = 0;  // of data, of all nodes below
-  uint64_t childless_since = 0;   // kContainer: log clock (us) at which the last child went; 0 after a load
 };
 
 struct Znode {
@@ -135,6 +134,8 @@ class NodeStore {
     return at(handle).czxid < restore_zxid_ ? restored_first_sequence_ : 0;
   }
   void AddChild(Handle parent, Handle child);
+  // See ChildList::AddLast. REQUIRES the parent's Directory.
+  void AddLastChild(Handle parent, Handle child);
   void RemoveChild(Handle parent, Handle child);
   // Children in byte order of their names; kNoHandle: none. They may sort lazily inside, which nobody sees.
   Handle FirstChild(Handle parent);

@@ -73,18 +73,38 @@ Handle ZnodeTable::ResumeAfter(const access::Caller& caller, Handle top, std::st
 
 void ZnodeTable::Attach(Handle handle) {
   Link(handle);
+  const Znode& node = store_.at(handle);
+  store_.AddBelow(node.parent, 1, NodeStore::Fields(node).data.size());
   index_.Insert(store_.PathHash(handle), handle);
 }
 
-void ZnodeTable::AttachLoaded(Handle handle, uint64_t path_hash) {
-  Link(handle);
+void ZnodeTable::AttachLoaded(Handle handle, uint64_t path_hash, size_t data_bytes) {
+  const Znode& node = store_.at(handle);
+  if (node.parent != kNoHandle && node.parent == loaded_run_.parent) {
+    store_.AddLastChild(node.parent, handle);
+    if (node.kind != NodeKind::kPersistent) EnterKindIndex(handle);
+  } else {
+    EndLoadedRun();
+    loaded_run_.parent = node.parent;
+    Link(handle);
+  }
+  ++loaded_run_.nodes;
+  loaded_run_.data_bytes += data_bytes;
   loaded_hashes_.push_back(NodeIndex::Fold(path_hash));
   SYNOD_CHECK(handle == loaded_hashes_.size());
 }
 
-void ZnodeTable::IndexLoaded() { index_.InsertAll(std::exchange(loaded_hashes_, {})); }
+void ZnodeTable::EndLoadedRun() {
+  const LoadedRun run = std::exchange(loaded_run_, {});
+  store_.AddBelow(run.parent, run.nodes, run.data_bytes);
+}
 
-void ZnodeTable::Link(Handle handle) {
+void ZnodeTable::IndexLoaded() {
+  EndLoadedRun();
+  index_.InsertAll(std::exchange(loaded_hashes_, {}));
+}
+
+[[gnu::noinline]] void ZnodeTable::Link(Handle handle) {
   Znode& node = store_.at(handle);
   if (node.parent == kNoHandle) {
     SYNOD_CHECK(root_ == kNoHandle) << "a second root";
@@ -92,14 +112,14 @@ void ZnodeTable::Link(Handle handle) {
   } else {
     LeaveIdle(node.parent);
     store_.AddChild(node.parent, handle);
-    store_.AddBelow(node.parent, 1, NodeStore::Fields(node).data.size());
   }
   EnterKindIndex(handle);
 }
 
-void ZnodeTable::EnterKindIndex(Handle handle) {
+[[gnu::noinline]] void ZnodeTable::EnterKindIndex(Handle handle) {
   const Znode& node = store_.at(handle);
   if (node.kind == NodeKind::kEphemeral) ephemerals_.Add(SessionId(node.ephemeral_owner), handle);
+  if (node.kind == NodeKind::kTtl) ++ttl_count_;
   EnterIdle(handle);
 }
 
@@ -107,6 +127,7 @@ void ZnodeTable::LeaveKindIndex(Handle handle) {
   const Znode& node = store_.at(handle);
   LeaveIdle(handle);
   if (node.kind == NodeKind::kEphemeral) ephemerals_.Remove(SessionId(node.ephemeral_owner), handle);
+  if (node.kind == NodeKind::kTtl) --ttl_count_;
 }
 
 void ZnodeTable::Detach(Handle handle) {
@@ -119,32 +140,33 @@ void ZnodeTable::Detach(Handle handle) {
   EnterIdle(node.parent);
 }
 
-std::optional<uint64_t> ZnodeTable::IdleSince(Handle handle) const {
+std::optional<IdleKey> ZnodeTable::IdleKeyOf(Handle handle) const {
   const Znode& node = store_.at(handle);
   if (node.kind < NodeKind::kContainer || store_.child_count(handle) != 0) return std::nullopt;
   if (node.kind == NodeKind::kContainer) {
-    // As in ZooKeeper, a container that never had a child is kept.
-    if (node.directory == nullptr || node.directory->create_counter == 0) return std::nullopt;
-    return node.directory->childless_since;
+    const bool used = node.directory != nullptr && node.directory->create_counter != 0;
+    // An imported znode may have any zxids, and 0 stands for none.
+    const int64_t since = std::max({used ? node.directory->pzxid : node.mzxid, node.czxid, int64_t{1}});
+    return IdleKey{used ? IdleKind::kEmptied : IdleKind::kUnused, static_cast<uint64_t>(since)};
   }
   BlobFields fields = NodeStore::Fields(node);
   constexpr uint64_t kUsPerMs = 1000;
   if (static_cast<int64_t>(fields.renewed_us) < 0) {
     const uint64_t ttl_us = fields.ttl_ms * kUsPerMs;
-    return ttl_us - std::min(ttl_us, uint64_t{0} - fields.renewed_us);
+    return IdleKey{IdleKind::kTtl, ttl_us - std::min(ttl_us, uint64_t{0} - fields.renewed_us)};
   }
-  if (fields.ttl_ms > (UINT64_MAX - fields.renewed_us) / kUsPerMs) return UINT64_MAX;
-  return fields.renewed_us + fields.ttl_ms * kUsPerMs;
+  if (fields.ttl_ms > (UINT64_MAX - fields.renewed_us) / kUsPerMs) return IdleKey{IdleKind::kTtl, UINT64_MAX};
+  return IdleKey{IdleKind::kTtl, fields.renewed_us + fields.ttl_ms * kUsPerMs};
 }
 
 void ZnodeTable::LeaveIdle(Handle handle) {
   if (store_.at(handle).kind < NodeKind::kContainer) return;
-  if (std::optional<uint64_t> since = IdleSince(handle)) idle_.Remove(*since, handle);
+  if (const std::optional<IdleKey> key = IdleKeyOf(handle)) idle_.Remove(*key, handle);
 }
 
 void ZnodeTable::EnterIdle(Handle handle) {
   if (store_.at(handle).kind < NodeKind::kContainer) return;
-  if (std::optional<uint64_t> since = IdleSince(handle)) idle_.Add(*since, handle);
+  if (const std::optional<IdleKey> key = IdleKeyOf(handle)) idle_.Add(*key, handle);
 }
 
 }  // namespace synod::tree

@@ -17,7 +17,7 @@
 namespace synod::tree {
 
 // Invariant: an attached znode is in the path index, in its parent's child list and in the sums of its ancestors. It is
-// in the ephemeral index if it is ephemeral, and in the idle index if IdleSince has a value.
+// in the ephemeral index if it is ephemeral, and in the idle index if IdleKeyOf has a value.
 class ZnodeTable {
  public:
   explicit ZnodeTable(access::AclTable* acls) : store_(acls), ephemerals_(store_), idle_(store_) {}
@@ -50,14 +50,14 @@ class ZnodeTable {
   // Add a complete znode to all indexes, or remove a childless one from them. Neither changes a Stat field.
   void Attach(Handle handle);
   void Detach(Handle handle);
-  // Attach for filling an empty table, in the order of allocation. No znode can be found by its path until IndexLoaded
-  // has built the path index in one step.
-  void AttachLoaded(Handle handle, uint64_t path_hash);
+  // Attach for filling an empty table, in the order of allocation and of paths. No znode can be found by its path until
+  // IndexLoaded has built the path index in one step. Until then the ancestors' sums lack the last run of siblings.
+  void AttachLoaded(Handle handle, uint64_t path_hash, size_t data_bytes);
   void IndexLoaded();
 
-  // By the log clock: when a childless TTL znode expires, or since when a used container has been empty.
-  std::optional<uint64_t> IdleSince(Handle handle) const;
-  // Call LeaveIdle before, and EnterIdle after, any change of an attached znode that may change IdleSince.
+  // Has a value for childless containers and TTL znodes.
+  std::optional<IdleKey> IdleKeyOf(Handle handle) const;
+  // Call LeaveIdle before, and EnterIdle after, any change of an attached znode that may change IdleKeyOf.
   void LeaveIdle(Handle handle);
   void EnterIdle(Handle handle);
   // The same for the ephemeral index too, around a change of kind, owner or czxid.
@@ -67,22 +67,34 @@ class ZnodeTable {
   // Mutable even for readers, because child lists are sorted lazily.
   NodeStore& store() const { return store_; }
   const EphemeralIndex& ephemerals() const { return ephemerals_; }
+  void ReportEphemeralChanges(std::vector<SessionId>* owners) { ephemerals_.ReportChanges(owners); }
   const IdleIndex& idle() const { return idle_; }
+  size_t ttl_count() const { return ttl_count_; }
   size_t size() const { return index_.size(); }
   size_t memory_bytes() const {
     return store_.memory_bytes() + index_.memory_bytes() + ephemerals_.memory_bytes() + idle_.memory_bytes();
   }
 
  private:
-  // Attach, except for the path index.
+  // Siblings that were loaded one after another, and are not yet in their ancestors' sums.
+  struct LoadedRun {
+    Handle parent = kNoHandle;
+    uint64_t nodes = 0;
+    uint64_t data_bytes = 0;
+  };
+
+  // Attach, except for the path index and the ancestors' sums.
   void Link(Handle handle);
+  void EndLoadedRun();
 
   mutable NodeStore store_;
   NodeIndex index_;
   EphemeralIndex ephemerals_;
   IdleIndex idle_;
+  size_t ttl_count_ = 0;
   Handle root_ = kNoHandle;
   std::vector<uint32_t> loaded_hashes_;  // for NodeIndex::InsertAll
+  LoadedRun loaded_run_;
 };
 
 }  // namespace synod::tree
