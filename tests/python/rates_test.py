@@ -1,12 +1,13 @@
 """L16, L17: real clients under a tenant's rate keep their connections, and limits are stored in the ensemble."""
 import asyncio
+import subprocess
 import sys
 import time
 from pathlib import Path
 
 from kazoo.client import KazooClient
 
-from tests.harness.hosts import DEADLINE_SECONDS, run
+from tests.harness.hosts import DEADLINE_SECONDS, eventually, run
 from tests.harness.pytest_suite import run_pytest
 from tests.python import support  # noqa: F401
 
@@ -49,6 +50,27 @@ def test_delayed_clients_stay_connected_and_get_their_replies_when_the_limit_is_
     finally:
         kazoo.stop()
         kazoo.close()
+
+
+def test_a_silent_client_loses_its_ephemerals_although_its_requests_are_delayed(site):
+    server = site.start_ensemble(1)[0]
+    site.synod("limit", "set", "digest:app", "--requests", 1, admin=True)
+    program = f"""
+import os, signal
+from kazoo.client import KazooClient
+client = KazooClient({server.address!r}, timeout={SESSION_SECONDS}, auth_data=[("digest", "app:secret")])
+client.start({DEADLINE_SECONDS})
+client.create("/lock", ephemeral=True)
+[client.set_async("/lock", b"") for _ in range(900)][1].get()
+print("locked", flush=True)
+os.kill(os.getpid(), signal.SIGSTOP)
+"""
+    with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True) as holder:
+        try:
+            assert holder.stdout.readline() == "locked\n"
+            eventually(lambda: "lock" not in site.synod("ls", "/").stdout, "the session expires", DEADLINE_SECONDS)
+        finally:
+            holder.kill()
 
 
 def test_only_an_administrator_sets_a_limit_and_it_holds_after_a_restore(site):

@@ -76,7 +76,7 @@ struct Service::Impl {
   Auditor auditor{{host, state, leader}};
   QuorumMonitor quorum{{config, state, leader}};
   WatchStreams streams{{}, host.loop, &clock, &state, &metrics.counters(), &load, &resources, &tenants};
-  SessionWatches watches{{config, state, metrics, load, connections, resources.watch_bytes}};
+  SessionWatches watches{{config, clock, state, metrics, load, connections, resources.watch_bytes}};
   ConnectionLifecycle lifecycle{
       {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration, resources}};
   WriteEncoder encoder{{config, state, metrics}};
@@ -280,7 +280,7 @@ void Service::Connect(ConnectionId id, ConnectRequest request) { impl_->handshak
 void Service::Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
   impl_->rates.Submit(id, requests, confirmed_below);
 }
-void Service::Ping(ConnectionId id, uint64_t ping) { impl_->pipeline.Ping(id, ping); }
+void Service::Ping(ConnectionId id, uint64_t ping) { impl_->rates.Ping(id, ping); }
 void Service::ConnectionClosed(ConnectionId id, bool by_peer) { impl_->lifecycle.OnDisconnected(id, by_peer); }
 void Service::ContinueReplay(ConnectionId id) { impl_->restorer.Continue(id); }
 void Service::Call(CallRequest call, CallDone done) { impl_->rates.Call(std::move(call), std::move(done)); }

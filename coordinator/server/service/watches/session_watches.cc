@@ -35,7 +35,7 @@ void SessionWatches::ReadAndWatch(ClientConnection& connection, const Operation&
       const Usage more = TryRead(connection, operation, reply);
       if (more.watches == 0) return;
       *reply = {};
-      if (!HasRoom(connection, more)) return Refuse(connection, more, reply);
+      if (!HasRoom(connection, more) && !TakeRenewals(connection, more)) return Refuse(connection, more, reply);
     }
   }
   if (ExecuteRead(operation, ContextOf(connection), reply)) {
@@ -67,6 +67,29 @@ SessionWatches::Usage SessionWatches::TryRead(ClientConnection& connection, cons
   }
   trial_.RemoveWatcher(context.watcher);
   return more;
+}
+
+void SessionWatches::AccountFired(ClientConnection& connection) {
+  Usage freed{connection.tenancy().held(access::Resource::kWatches), connection.shares().watch_bytes.amount()};
+  Account(connection);
+  freed.watches -= connection.tenancy().held(access::Resource::kWatches);
+  freed.bytes -= connection.shares().watch_bytes.amount();
+  if (freed.watches == 0 || HasRoom(connection, freed)) return;
+  const absl::Duration now = deps_.clock.Monotonic();
+  Renewals& renewals = renewals_[connection.id()];
+  renewals = {(now < renewals.until ? renewals.watches : 0) + freed.watches, now + connection.session().timeout};
+}
+
+bool SessionWatches::TakeRenewals(ClientConnection& connection, Usage more) {
+  const auto found = renewals_.find(connection.id());
+  if (found == renewals_.end()) return false;
+  Renewals& renewals = found->second;
+  if (renewals.watches < more.watches || deps_.clock.Monotonic() >= renewals.until ||
+      !deps_.memory.MakeRoom(connection.shares().watch_bytes, more.bytes)) {
+    return false;
+  }
+  renewals.watches -= more.watches;
+  return true;
 }
 
 void SessionWatches::Refuse(ClientConnection& connection, Usage more, Reply* reply) {
@@ -114,6 +137,7 @@ bool SessionWatches::Restore(ClientConnection& connection, absl::Span<const Watc
 
 void SessionWatches::RemoveAll(ClientConnection& connection) {
   if (!connection.session().has_watches) return;
+  renewals_.erase(connection.id());
   table_.RemoveWatcher(watches::WatcherId(connection.id().value()));
   Account(connection);
 }
@@ -126,7 +150,7 @@ void SessionWatches::Fire(const std::vector<tree::Event>& events) {
     for (watches::Notification& fired : fired_) {
       ClientConnection* connection = deps_.connections.Find(ConnectionId(fired.watcher.value()));
       SYNOD_CHECK(connection != nullptr) << "a watch outlived its connection";
-      Account(*connection);
+      AccountFired(*connection);
       // The ACL at the time of the event is checked against the session's current identities.
       if (fired.acl != access::kOpenAcl || fired.path.starts_with(kQuotaRoot)) {
         const access::Caller caller = deps_.state.CallerOf(CurrentIdentities(connection->session(), deps_.state));

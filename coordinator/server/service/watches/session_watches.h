@@ -1,10 +1,12 @@
 // The watches that sessions have set on this server.
 #pragma once
 
+#include <map>
 #include <string_view>
 #include <vector>
 
 #include "absl/types/span.h"
+#include "coordinator/base/clock.h"
 #include "coordinator/server/service/connection_table.h"
 #include "coordinator/server/service/reads.h"
 #include "coordinator/server/service/service_metrics.h"
@@ -23,6 +25,7 @@ class SessionWatches {
 
   struct Dependencies {
     const ServiceConfig& config;
+    const Clock& clock;
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
     LoadMeter& load;
@@ -32,7 +35,7 @@ class SessionWatches {
   explicit SessionWatches(const Dependencies& deps) : deps_(deps) {}
 
   // Executes a read and sets the watch that it asks for. If that watch is new, the read fails with kLimitExceeded at a
-  // tenant's limit, and with kOverloaded if there is no memory for it.
+  // tenant's limit, and with kOverloaded if there is no memory for it. Neither refuses to renew a fired watch.
   void ReadAndWatch(ClientConnection& connection, const Operation& operation, Reply* reply);
   // Sets the watches of a reconnected client and notifies it of those that are already due. No tenant's limit applies.
   // Returns false if the watches would take over twice their memory. The caller must then close the connection, because
@@ -55,17 +58,26 @@ class SessionWatches {
 
  private:
   using Usage = watches::WatchTable::Usage;
+  // One-shot watches that fired while there was no room to set them again. Their connection may set as many within its
+  // session timeout, because caches such as Curator's would otherwise stay stale without an error.
+  struct Renewals {
+    uint64_t watches = 0;
+    absl::Duration until;
+  };
 
   ReadContext ContextOf(ClientConnection& connection);
   bool HasRoom(ClientConnection& connection, Usage more) const;
   // Executes the read without setting its watches, and returns what they would add.
   Usage TryRead(ClientConnection& connection, const Operation& operation, Reply* reply);
+  void AccountFired(ClientConnection& connection);
+  bool TakeRenewals(ClientConnection& connection, Usage more);
   void Refuse(ClientConnection& connection, Usage more, Reply* reply);
   // Call after the connection's watches have changed.
   void Account(ClientConnection& connection);
 
   const Dependencies deps_;
   watches::WatchTable table_;
+  std::map<ConnectionId, Renewals> renewals_;
   watches::WatchTable trial_;                 // empty outside TryRead
   std::vector<watches::Notification> fired_;  // reused, to save allocations
 };

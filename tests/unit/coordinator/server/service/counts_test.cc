@@ -265,6 +265,21 @@ TEST(CountLimits, WatchesOfAllKindsAndSessionsShareTheLimit) {
   EXPECT_EQ(UseOfTenant(w, "ip:10.0.0.0/8", access::Resource::kWatches).used, 3u);
 }
 
+// L15
+TEST(CountLimits, WatchesThatFireAboveALowerLimitCanBeSetAgain) {
+  World w;
+  w.Lead();
+  FakeDoor& door = ArriveFrom(w, kBigHost);
+  const std::vector<std::string> paths = {"/a", "/b", "/c", "/d", "/e"};
+  for (const std::string& path : paths) EXPECT_EQ(ErrorOfRequest(w, door, Exists{path, true}), kMissing);
+  LimitCount(w, "default", access::Resource::kWatches, 2);
+  for (const std::string& path : paths) w.ApplyOther(Create(path));
+  for (const std::string& path : paths) EXPECT_EQ(ErrorOfRequest(w, door, GetData{path, true}), ErrorCode::kOk);
+  EXPECT_EQ(ErrorOfRequest(w, door, Exists{"/new", true}), kAtLimit);
+  EXPECT_EQ(w.service.Stats().watches, paths.size());
+  w.service.CheckInvariants();
+}
+
 TEST(CountLimits, EphemeralsAreCountedExactlyInPipelinesMultisAndTxns) {
   World w;
   w.Lead();
