@@ -191,7 +191,9 @@ std::string ErrorText(const client::Error& error, std::string_view path_view) {
           "znodes per recursive delete (5,000, or --max); split it into smaller requests";
       break;
     case ErrorCode::kRefusedMemory:
-      text += ": the ensemble is near its memory limit and rejects writes until memory is freed; deletes still work";
+      text +=
+          ": the ensemble is near its memory limit and rejects writes that add data; delete znodes or raise "
+          "memoryLimitMb";
       break;
     case ErrorCode::kRefusedDisk:
       text += ": the coordinators are low on disk space and reject writes; free some space on their disks";
