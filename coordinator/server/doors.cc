@@ -43,6 +43,7 @@ frontdoor::zookeeper::DoorConfig DoorConfigOf(const ServerConfig& config) {
   door.token_fill_count = config.connection_token_fill_count;
   door.token_fill_time = config.connection_token_fill_time;
   door.sessionless_timeout = config.sessionless_timeout;
+  door.unacknowledged_timeout = std::max(config.session_timeout_max, config.sessionless_timeout);
   door.tcp_keep_alive = config.client_keep_alive;
   door.session.frame_bytes_max = config.max_data_bytes;
   door.session.local_reads_linearizable = config.linearizable_reads;

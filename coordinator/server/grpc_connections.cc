@@ -34,7 +34,8 @@ GrpcConnections::Client RemoteEndOf(int socket) {
   return {access::IpIdentity(peer.address().to_string()).value_or(access::Identity()).id, peer.port()};
 }
 
-// Keep-alive frees the connections of a host that has vanished after about 90 s.
+// The connections of a host that has vanished end after about 90 s. Keep-alive covers only those without pending
+// output.
 void SetGrpcSocketOptions(int socket) {
   auto set = [socket](int level, int option, int value) { setsockopt(socket, level, option, &value, sizeof value); };
   set(IPPROTO_TCP, TCP_NODELAY, 1);
@@ -42,6 +43,7 @@ void SetGrpcSocketOptions(int socket) {
   set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
   set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
   set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 90'000);
 }
 
 }  // namespace

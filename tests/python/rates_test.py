@@ -52,16 +52,19 @@ def test_delayed_clients_stay_connected_and_get_their_replies_when_the_limit_is_
         kazoo.close()
 
 
-def test_a_silent_client_loses_its_ephemerals_although_its_requests_are_delayed(site):
-    server = site.start_ensemble(1)[0]
+def test_a_vanished_host_loses_its_ephemerals_although_its_requests_are_delayed(site):
+    server = site.start_ensemble(1, {"maxSessionTimeout": SESSION_SECONDS * 1000, "sessionlessCnxnTimeout": 2000})[0]
     site.synod("limit", "set", "digest:app", "--requests", 1, admin=True)
     program = f"""
-import os, signal
+import ctypes, os, signal, socket, struct
 from kazoo.client import KazooClient
 client = KazooClient({server.address!r}, timeout={SESSION_SECONDS}, auth_data=[("digest", "app:secret")])
 client.start({DEADLINE_SECONDS})
 client.create("/lock", ephemeral=True)
 [client.set_async("/lock", b"") for _ in range(900)][1].get()
+# SO_ATTACH_FILTER with the program "return 0": the kernel drops every packet, and acknowledges none.
+drop = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
+client._connection._socket.setsockopt(socket.SOL_SOCKET, 26, struct.pack("HP", 1, ctypes.addressof(drop)))
 print("locked", flush=True)
 os.kill(os.getpid(), signal.SIGSTOP)
 """

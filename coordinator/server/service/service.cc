@@ -280,7 +280,7 @@ void Service::Connect(ConnectionId id, ConnectRequest request) { impl_->handshak
 void Service::Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
   impl_->rates.Submit(id, requests, confirmed_below);
 }
-void Service::Ping(ConnectionId id, uint64_t ping) { impl_->rates.Ping(id, ping); }
+void Service::Ping(ConnectionId id, uint64_t ping) { impl_->pipeline.Ping(id, ping); }
 void Service::ConnectionClosed(ConnectionId id, bool by_peer) { impl_->lifecycle.OnDisconnected(id, by_peer); }
 void Service::ContinueReplay(ConnectionId id) { impl_->restorer.Continue(id); }
 void Service::Call(CallRequest call, CallDone done) { impl_->rates.Call(std::move(call), std::move(done)); }

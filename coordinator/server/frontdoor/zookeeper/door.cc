@@ -1,8 +1,10 @@
 #include "coordinator/server/frontdoor/zookeeper/door.h"
 
+#include <netinet/tcp.h>
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 
 #include "absl/container/btree_map.h"
@@ -167,6 +169,9 @@ std::unique_ptr<net::ByteStream> DoorImpl::Admit(net::AcceptedSocket socket) {
         address.to_string(), held);
     return nullptr;
   }
+  const auto timeout_ms =
+      static_cast<int>(std::min<int64_t>(absl::ToInt64Milliseconds(config_.unacknowledged_timeout), INT_MAX));
+  setsockopt(socket.descriptor(), IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
   return net::MakeTcpStream(&loop_->context(), std::move(socket), {.keep_alive = config_.tcp_keep_alive});
 }
 

@@ -53,6 +53,9 @@ struct DoorConfig {
   // zookeeper.sessionlessCnxnTimeout: no connect request by then, and the connection is closed. As much time has a
   // client that does not read the last words of a closed connection.
   absl::Duration sessionless_timeout = absl::Seconds(10);
+  // A connection ends if its output is not acknowledged for this long. A delayed session counts as alive while its
+  // connection is open (L17), and this notices that its host has vanished.
+  absl::Duration unacknowledged_timeout = absl::Seconds(40);
   bool tcp_keep_alive = false;  // clientTcpKeepAlive
   size_t io_threads = 0;        // 0: the loop reads and writes the sockets
   ClientSessionOptions session;

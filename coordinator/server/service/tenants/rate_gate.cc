@@ -52,8 +52,6 @@ void RateGate::SubmitLimited(ConnectionId id, absl::Span<Request> requests, Sequ
   if (connection == nullptr || connection->if_session() == nullptr || requests.empty())
     return deps_.pipeline.Submit(id, requests, confirmed_below);
   if (const uint64_t number = connection->session().delay.waiter; number != 0) {
-    // The gRPC listener submits no requests with a message that arrives, but later, as there is room for their replies.
-    if (requests.empty() || !connection->options().numbers_own_writes) waiters_.at(number).heard_at = Now();
     Hold(*connection, waiters_.at(number), requests);
     return deps_.pipeline.Submit(id, {}, confirmed_below);
   }
@@ -72,18 +70,11 @@ void RateGate::SubmitLimited(ConnectionId id, absl::Span<Request> requests, Sequ
   const uint64_t number = connection->session().delay.waiter = next_number_++;
   Waiter& waiter = waiters_[number];
   waiter.connection = id;
-  waiter.heard_at = waiter.served_at = now;
+  waiter.served_at = now;
   waiter.reservation = std::move(reservation);
   Hold(*connection, waiter, requests);
   Schedule(number, waiter, std::min(waiter.reservation->ready_at, now + kGateCheckInterval));
   ArmTimer();
-}
-
-void RateGate::Ping(ConnectionId id, uint64_t ping) {
-  ClientConnection* connection = waiters_.empty() ? nullptr : deps_.connections.Find(id);
-  if (connection != nullptr && connection->if_session() != nullptr && connection->session().delay.waiter != 0)
-    waiters_.at(connection->session().delay.waiter).heard_at = Now();
-  deps_.pipeline.Ping(id, ping);
 }
 
 void RateGate::Call(CallRequest&& call, CallDone done) {
@@ -173,11 +164,6 @@ void RateGate::OnTimer() {
 
 std::optional<absl::Duration> RateGate::ServeSession(Waiter& waiter, absl::Duration now) {
   ClientConnection* connection = deps_.connections.Find(waiter.connection);
-  if (connection != nullptr) {
-    if (connection->session().delay.full) waiter.heard_at = now;  // it is not read
-    // Requests and heartbeats keep the session alive, so a dead client's must stop. A live client then sends a ping.
-    if (now - waiter.heard_at > connection->session().timeout / 3) return now + kGateCheckInterval;
-  }
   const bool room = connection != nullptr && HasRoom(*connection, waiter, now);
   if (room) PassDueRequests(*connection, waiter, now);
   if (connection == nullptr || connection->closed()) {

@@ -44,7 +44,6 @@ class RateGate {
     if (!deps_.tenants.active() && waiters_.empty()) return deps_.pipeline.Submit(id, requests, confirmed_below);
     SubmitLimited(id, requests, confirmed_below);
   }
-  void Ping(ConnectionId id, uint64_t ping);
   void Call(CallRequest&& call, CallDone done);
 
   // Gives the TenantTable new limits, under which everything that waits is charged again.
@@ -69,7 +68,6 @@ class RateGate {
     uint64_t bytes = 0;
     std::optional<RateReservation> reservation;  // of the first request
     absl::Duration due;
-    absl::Duration heard_at;                   // of its client
     absl::Duration served_at;                  // of its last request or heartbeat
     std::optional<absl::Duration> full_since;  // the client has not read its replies
   };

@@ -137,11 +137,7 @@ TEST_F(Rates, SessionsShareTheRateInTurnAndOthersAreNotDelayed) {
   FakeDoor& other = Client(true, "10.0.1.1");
   SendReads(other, 900);
   EXPECT_THAT(other.replies, SizeIs(900));
-  for (uint64_t ping = 1; ping <= 8; ++ping) {
-    w_.service.Ping(a.id, ping);
-    w_.service.Ping(b.id, 0);
-    Pass(absl::Milliseconds(500));
-  }
+  Pass(absl::Seconds(4));
   EXPECT_THAT(a.replies, SizeIs(AllOf(Ge(208), Le(213))));
   EXPECT_THAT(b.replies, SizeIs(AllOf(Ge(197), Le(202))));
   const TenantUsage::Use use = w_.service.tenants().Usage().at(0).uses[Resource::kRequests];
@@ -176,25 +172,6 @@ TEST_F(Rates, ADelayedSessionIsAliveAndHearsFromTheServerEvenWhilePaused) {
       Pass(absl::Milliseconds(900));
       EXPECT_THAT(door.Take(), AllOf(Not(IsEmpty()), ::testing::Each(HasSubstr("pong"))));
     }
-    w_.service.ConnectionClosed(door.id, true);
-  }
-}
-
-// L17
-TEST_F(Rates, TheRequestsOfASilentClientDoNotKeepItsSessionAlive) {
-  Store({LimitOf("default", 10)});
-  for (const bool native : {true, false}) {
-    FakeDoor& door = Client(native, native ? "10.0.0.1" : "10.0.0.2");
-    SendReads(door, 600);
-    Pass(absl::Milliseconds(1300));
-    EXPECT_THAT(door.replies, SizeIs(AllOf(Ge(10), Le(14))));
-    door.Take();
-    w_.loop.Advance(absl::Milliseconds(600));
-    for (const LivenessReport& report : w_.Reports()) EXPECT_THAT(report.heard, IsEmpty());
-    EXPECT_THAT(door.Take(), IsEmpty());
-    w_.service.Ping(door.id, 1);
-    Pass(absl::Milliseconds(300));
-    EXPECT_THAT(door.Take(), ::testing::Contains(HasSubstr("reply")));
     w_.service.ConnectionClosed(door.id, true);
   }
 }
