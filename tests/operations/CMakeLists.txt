@@ -1,5 +1,5 @@
 # Operators' procedures against real processes: membership changes, backups, restores and the runbooks.
-set(with_kafka_tools bootstrap recover)
+set(with_kafka_tools bootstrap catch_up recover)
 set(with_brokers broker_recovery data_loss disks drain helm helm_tls membership_sessions monitoring outages outdated_disk pauses rebuild runbooks topic_backup)
 set(monitoring_options INPUTS scripts/packaging/monitoring docs/groups.md docs/links.md docs/monitoring.md docs/runbooks.md docs/troubleshooting.md)
 set(pauses_options SHARE SYNOD_PAUSES=3)
