@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/cluster/znode_layout.h"
+#include "coordinator/base/log.h"
 #include "coordinator/client/broker_znodes.h"
 
 namespace synod::broker::coordination {
@@ -92,6 +93,10 @@ cluster::WriteOutcome Failed(WriteResult result, const client::Error& error) {
   outcome.result = result;
   outcome.message = error.ToString();
   outcome.no_room = error.code == ErrorCode::kRefusedMemory || error.code == ErrorCode::kRefusedDisk;
+  if (outcome.no_room) {
+    outcome.message += "; delete znodes, raise memoryLimitMb or free space on the coordinators' disks";
+    SLOG_WARN_LIMITED("the ensemble refused a write that adds data: {}", outcome.message);
+  }
   return outcome;
 }
 

@@ -1,8 +1,12 @@
 """A loss that a broker finds reaches `synod health` and the metrics, and stays until it is acknowledged (B32)."""
+import contextlib
 import shutil
 import signal
 import sys
 from pathlib import Path
+
+from kazoo.client import KazooClient
+from kazoo.exceptions import SystemZookeeperError
 
 from tests.harness.hosts import DEADLINE_SECONDS, eventually, run
 from tests.harness.pytest_suite import run_pytest
@@ -44,6 +48,31 @@ def test_a_lost_sole_replica_is_a_warning_until_it_is_acknowledged_in_a_protecte
     run("synod", *owner, "loss", "acknowledge", entry)
     wait_for_metric(0)
     assert not warns()
+
+
+def test_at_the_memory_limit_crashed_replicas_recover_and_a_loss_is_reported(site):  # L11
+    [server] = site.start_ensemble(1, {"memoryLimitMb": 16})
+    brokers = site.start_brokers([1, 2])
+    for topic, replicas in (("safe", 2), ("sole", 1)):
+        site.synod("topic", "create", topic, "--partitions", 1, "--replication-factor", replicas)
+        site.synod("produce", topic, "one", "two")
+    client = KazooClient(server.address)
+    client.start(DEADLINE_SECONDS)
+    for size in (500_000, 20_000, 500, 0):
+        with contextlib.suppress(SystemZookeeperError):
+            while True:
+                client.create("/fill-", bytes(size), sequence=True)
+    client.stop()
+
+    for broker in brokers:
+        broker.stop(signal.SIGKILL)
+    shutil.rmtree(next(path for broker in brokers for path in Path(broker.data).glob("sole-0")))
+    for broker in brokers:
+        broker.start()
+    eventually(lambda: "all replicas in sync" in site.synod("topic", "describe", "safe", code=None).stdout,
+               "the partition has a leader", DEADLINE_SECONDS)
+    eventually(lambda: "sole-0" in site.synod("loss", "list", code=None).stdout, "the loss is listed", DEADLINE_SECONDS)
+    assert "memory" in site.synod("create", "/more", code=None).stderr
 
 
 if __name__ == "__main__":

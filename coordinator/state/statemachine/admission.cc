@@ -29,13 +29,16 @@ bool Admission::Admit(const State& state, std::string_view command, interfaces::
   return true;
 }
 
-// New znodes get only half of the reserve, so that they leave room for elections and offsets.
+// Reports leave room for registrations, and both for elections and offsets.
 bool Admission::FitsReserve(const State& state, const GrowthBound& bound) const {
   if (bound.claim == ReserveClaim::kNone) return false;
   const int64_t at_limit = size_at_limit_.value_or(0);
   const int64_t reserve = std::max(kReserveBytesMin, at_limit / kReserveShare);
   const int64_t used = SizeOfTree(state) - at_limit + pending_.bytes();
-  return used + bound.bytes <= (bound.claim == ReserveClaim::kEphemerals ? reserve / 2 : reserve);
+  const int64_t quarters = bound.claim == ReserveClaim::kRecovery     ? 2
+                           : bound.claim == ReserveClaim::kEphemerals ? 3
+                                                                      : 4;
+  return used + bound.bytes <= reserve * quarters / 4;
 }
 
 void Admission::Forget(std::string_view command) {

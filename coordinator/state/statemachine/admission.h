@@ -21,8 +21,8 @@ namespace synod::statemachine {
 // because the others could go on for ever and fill the log. A command is judged before the earlier ones are applied, so
 // their possible effects are kept until then. Otherwise pipelined writes could each spend the same freed bytes.
 //
-// Brokers must also lengthen a number, add a replica to an in-sync set, register and elect a controller. So at the
-// memory limit, gRPC sessions may add a few bytes at a time until the tree has used up a reserve.
+// Brokers must also lengthen a number, add a replica to an in-sync set, register, elect a controller and report
+// their logs after a crash. So at the memory limit, gRPC sessions may do so until the tree has used up a reserve.
 //
 // Invariant: `pending_` is the sum of `admitted_`.
 class Admission {

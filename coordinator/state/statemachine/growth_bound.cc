@@ -1,6 +1,7 @@
 #include "coordinator/state/statemachine/growth_bound.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <span>
 #include <type_traits>
@@ -17,6 +18,10 @@ namespace {
 constexpr int64_t kReserveLongerBytes = 256;
 constexpr int64_t kReserveEphemeralBytes = 2048;
 constexpr size_t kReserveEphemeralsOfSession = 4;
+// Below any chroot. Without these a partition whose replicas have crashed gets no leader, or a loss goes unreported.
+constexpr std::array<std::string_view, 6> kRecoveryRoots = {"/synod/reports",    "/synod/recovery",
+                                                            "/synod/losses",     "/synod/marks",
+                                                            "/synod/quarantine", "/admin/preferred_replica_election"};
 
 // A command is credited with deleted subtrees up to this size, which keeps its admission short.
 constexpr uint64_t kCountedDescendantsMax = 1000;
@@ -29,6 +34,12 @@ int64_t DataLength(const NodeData& data) { return data ? static_cast<int64_t>(da
 // Memory holds the name, not the whole path.
 int64_t ZnodeBytes(std::string_view path, int64_t length) {
   return kZnodeOverheadBytes + static_cast<int64_t>(path.size() - (path.rfind('/') + 1)) + length;
+}
+
+ReserveClaim ClaimOfPath(std::string_view path) {
+  const bool recovery = std::ranges::any_of(
+      kRecoveryRoots, [path](std::string_view root) { return path.find(root) != std::string_view::npos; });
+  return recovery ? ReserveClaim::kRecovery : ReserveClaim::kNone;
 }
 
 // With its slash. Any bytes will do.
@@ -87,7 +98,7 @@ class GrowthWalk {
       const int64_t bytes = ZnodeBytes(op.path, length) + NewAclBytes(op.acl);
       const bool small = IsEphemeral(op.mode) && bytes <= kReserveEphemeralBytes &&
                          state_.tree->EphemeralCount(command_.session) + ephemerals_++ < kReserveEphemeralsOfSession;
-      Grow(bytes, small ? ReserveClaim::kEphemerals : ReserveClaim::kNone);
+      Grow(bytes, small ? ReserveClaim::kEphemerals : ClaimOfPath(op.path));
       Write(op.path, length);
       if (!IsEphemeral(op.mode)) deleted_.erase(op.path);  // an ephemeral one can go with its session
     } else if (op.on_existing == OnExisting::kSet) {
@@ -143,7 +154,7 @@ class GrowthWalk {
     const std::optional<int64_t> shortest = Find(path).shortest;
     if (!shortest) fails_ = true;
     const int64_t bytes = length - shortest.value_or(length);
-    Grow(bytes, bytes <= kReserveLongerBytes ? ReserveClaim::kLongerData : ReserveClaim::kNone);
+    Grow(bytes, bytes <= kReserveLongerBytes ? ReserveClaim::kLongerData : ClaimOfPath(path));
     Write(path, length);
   }
 

@@ -22,6 +22,7 @@ inline constexpr int64_t kZnodeOverheadBytes = 100;
 enum class ReserveClaim : uint8_t {
   kLongerData,  // it lengthens existing znodes a little
   kEphemerals,  // it also creates small ephemeral znodes, in a session that has few
+  kRecovery,    // it also writes the znodes that brokers need to recover partitions
   kNone,
 };
 

@@ -174,13 +174,22 @@ TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  /
   EXPECT_FALSE(Queue(SetDataOp{"/long", std::string(1000, 'x')}, broker));
   EXPECT_FALSE(Queue(CreateOp{"/new"}, broker));
   EXPECT_FALSE(Queue(ephemeral("/large", 3000), broker));
+  for (const char* path : {"/synod", "/synod/reports"}) h_.Unary(CreateOp{path});
+  const auto report = [](int topic) {
+    return CreateOp{absl::StrCat("/synod/reports/", topic), std::string(3000, 'x')};
+  };
+  EXPECT_FALSE(Queue(report(0), zookeeper_client));
   ApplyQueue();
 
   const int64_t before = Size();
+  int reports = 0;
+  while (reports < 10'000 && Queue(report(reports), broker)) ++reports;
+  ApplyQueue();
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin / 2, 4000);
   int pipelined = 0;
   while (pipelined < 10'000 && Queue(ephemeral(absl::StrCat("/e", pipelined), 1000), broker)) ++pipelined;
   ApplyQueue();
-  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin / 2, 2000);
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 3 / 4, 2000);
   for (size_t bytes = 1200; bytes < 5000; bytes += 200) {
     for (int i = 0; i < pipelined; ++i) Queue(SetDataOp{absl::StrCat("/e", i), std::string(bytes, 'x')}, broker);
     ApplyQueue();
