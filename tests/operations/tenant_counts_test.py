@@ -63,7 +63,7 @@ def test_only_the_excess_connection_is_closed(site):
     with kazoo(server) as admitted:
         site.synod("limit", "set", "default", "--connections", "1", admin=True)
         assert not server.serves()
-        refusal = site.synod("--timeout", "2s", "ls", "/", code=3).stderr
+        refusal = site.synod("--timeout", "2s", "create", "/needs-a-session", code=3).stderr
         assert "overloaded or at a limit" in refusal and "no quorum" not in refusal
         assert admitted.exists("/") is not None
     eventually(server.serves, "a connection is admitted again")
