@@ -454,6 +454,8 @@ class Pong(google.protobuf.message.Message):
     PING_FIELD_NUMBER: builtins.int
     ZXID_FIELD_NUMBER: builtins.int
     ping: builtins.int
+    """0: a heartbeat while a rate delays requests; it answers no ping"""
+
     zxid: builtins.int
     """every event up to it came before; 0 while watches that were set again are still told what they missed"""
 
