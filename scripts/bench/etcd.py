@@ -16,7 +16,7 @@ from machine import BenchError
 from thread_times import process_nanoseconds
 from tls import ENSEMBLES, MACHINE, TABLE, commas, print_table
 
-SYSTEMS = {"etcd": Etcd, "synod": Synod}
+SYSTEMS: dict[str, Any] = {"etcd": Etcd, "synod": Synod}
 CLIENTS = 200
 # By the mode of the load programs.
 REQUESTS = {"write": "write", "local": "local read", "linearizable": "linearizable read"}
@@ -28,7 +28,7 @@ Figure = tuple[str, str, float]  # title, unit and value
 
 
 def load(system: Any, mode: str, count: int, seconds: float, addresses: list[str] | None = None,
-         meanwhile: Callable[[], None] | None = None) -> dict[str, float]:
+         meanwhile: Callable[[], object] | None = None) -> dict[str, float]:
     """Adds `server_us`, the servers' processor time for an operation. `meanwhile` is called when the warm-up is over."""
     command = [system.load, mode, commas(addresses or system.addresses), str(count), str(seconds)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=ENSEMBLES.die_with_parent) as generator:

@@ -17,7 +17,7 @@ def go_program(package: str, binaries: str) -> str:
         raise BenchError(f"cannot build etcd's {package}: {error}") from None
 
 
-class Etcd(ENSEMBLES.Ensemble):  # type: ignore[name-defined,misc]
+class Etcd(ENSEMBLES.Ensemble):  # type: ignore[misc]
     """With etcd's defaults: it syncs its log, and has an election timeout of one second."""
     name = "etcd"
 
@@ -55,7 +55,7 @@ class Etcd(ENSEMBLES.Ensemble):  # type: ignore[name-defined,misc]
         return str(self._status(self.addresses[0])["version"])
 
 
-class Synod(ENSEMBLES.Synod):  # type: ignore[name-defined,misc]
+class Synod(ENSEMBLES.Synod):  # type: ignore[misc]
     def __init__(self, directory: str, base_port: int, binaries: str) -> None:
         super().__init__(directory, base_port)
         self.binaries, self.load = binaries, os.path.join(binaries, "grpc_load")

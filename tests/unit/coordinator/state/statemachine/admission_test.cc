@@ -185,11 +185,11 @@ TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  /
   int reports = 0;
   while (reports < 10'000 && Queue(report(reports), broker)) ++reports;
   ApplyQueue();
-  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin / 2, 4000);
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 0.5, 4000);
   int pipelined = 0;
   while (pipelined < 10'000 && Queue(ephemeral(absl::StrCat("/e", pipelined), 1000), broker)) ++pipelined;
   ApplyQueue();
-  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 3 / 4, 2000);
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 0.75, 2000);
   for (size_t bytes = 1200; bytes < 5000; bytes += 200) {
     for (int i = 0; i < pipelined; ++i) Queue(SetDataOp{absl::StrCat("/e", i), std::string(bytes, 'x')}, broker);
     ApplyQueue();
