@@ -33,7 +33,7 @@ TEST_P(CrashPoints, OfEveryServerHarmNobody) {
   ASSERT_EQ(recorded.failure, "");
   EXPECT_GT(Count(recorded, "acknowledged writes"), 20u);
   Random sample(GetParam().syncs_fail ? 2 : 1);
-  uint64_t runs = 0, crashes = 0;
+  uint64_t runs = 0;
   for (size_t server = 0; server < recorded.syncs.size(); ++server) {
     for (uint64_t sync = 0; sync < recorded.syncs[server]; ++sync) {
       if (sample.Below(100) >= SearchShare(100u)) continue;
@@ -41,12 +41,13 @@ TEST_P(CrashPoints, OfEveryServerHarmNobody) {
       options.crash_point = CrashPoint{server, sync, GetParam().syncs_fail};
       const RunResult result = RunEnsemble(options);
       ASSERT_EQ(result.failure, "") << "server " << server << ", sync " << sync << ", seed " << options.seed;
-      crashes += Count(result, "crashes") + Count(result, "kills");
+      // A spare segment holds nothing, so a server survives its failed sync (D12).
+      EXPECT_GT(Count(result, "crashes") + Count(result, "kills") + Count(result, "failed spares"), 0u)
+          << "server " << server << ", sync " << sync;
     }
   }
-  std::printf("%zu crash points, %zu crashes\n", static_cast<size_t>(runs), static_cast<size_t>(crashes));
+  std::printf("%zu crash points\n", static_cast<size_t>(runs));
   EXPECT_GT(runs, 0u);
-  EXPECT_GE(crashes, runs);
 }
 INSTANTIATE_TEST_SUITE_P(Histories, CrashPoints, ::testing::Values(History{1, false}, History{1, true}));
 

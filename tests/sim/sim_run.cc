@@ -355,6 +355,7 @@ class Ensemble {
     }
     for (const auto& server : cast_.servers) {
       for (const auto& [name, count] : server->Counts()) counts_[name] += count;
+      if (server->disks()->files()->failed_path().find("/spare-") != std::string::npos) ++counts_["failed spares"];
       counts_["snapshots"] += server->up() && server->node()->Status().snapshot_index.value() > 0 ? 1 : 0;
     }
     if (SimServer* const leader = cast_.Leader()) counts_["terms"] += leader->node()->term().value();

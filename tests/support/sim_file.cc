@@ -202,6 +202,7 @@ absl::Status SimDisk::Hit(Countdown* countdown, const std::string& path) {
     stopped_ = true;
     return absl::FailedPreconditionError(absl::StrCat(path, ": the process is gone"));
   }
+  failed_path_ = path;
   if (countdown->fault == Fault::kNoSpace)
     return absl::ResourceExhaustedError(absl::StrCat(path, ": No space left on device"));
   return absl::DataLossError(absl::StrCat(path, ": Input/output error"));

@@ -72,6 +72,8 @@ class SimDisk : public storage::FileSystem {
   bool will_fail() const {
     return (write_fault_.left && !write_fault_.stop) || (sync_fault_.left && !sync_fault_.stop);
   }
+  // The path that met the last such fault.
+  const std::string& failed_path() const { return failed_path_; }
   // Lasts until the next call, through crashes and ClearFaults.
   void SetOutage(Outage outage) { outage_ = outage; }
   // The faults not yet met are forgotten.
@@ -160,6 +162,7 @@ class SimDisk : public storage::FileSystem {
   Countdown read_fault_;
   Countdown write_fault_;
   Countdown sync_fault_;
+  std::string failed_path_;
   uint64_t capacity_ = kUnlimited;
   uint64_t max_open_files_ = kUnlimited;
   std::shared_ptr<bool> handles_ = std::make_shared<bool>();  // every open file of this process holds a copy
