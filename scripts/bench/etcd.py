@@ -9,6 +9,7 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from typing import Any
 
 from etcd_systems import Etcd, Synod
@@ -18,6 +19,8 @@ from tls import ENSEMBLES, MACHINE, TABLE, commas, print_table
 
 SYSTEMS: dict[str, Any] = {"etcd": Etcd, "synod": Synod}
 CLIENTS = 200
+# The C++ clients of one process take turns at gRPC's single poller, which would limit the rate.
+PROCESSES = 8
 # By the mode of the load programs.
 REQUESTS = {"write": "write", "local": "local read", "linearizable": "linearizable read"}
 ROWS = [*REQUESTS, "watch", "failover", "memory"]
@@ -28,25 +31,34 @@ Figure = tuple[str, str, float]  # title, unit and value
 
 
 def load(system: Any, mode: str, count: int, seconds: float, addresses: list[str] | None = None,
-         meanwhile: Callable[[], object] | None = None) -> dict[str, float]:
-    """Adds `server_us`, the servers' processor time for an operation. `meanwhile` is called when the warm-up is over."""
-    command = [system.load, mode, commas(addresses or system.addresses), str(count), str(seconds)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=ENSEMBLES.die_with_parent) as generator:
-        assert generator.stdout is not None
-        if generator.stdout.readline() == "started\n" and meanwhile:
+         meanwhile: Callable[[], object] | None = None, processes: int = 1) -> dict[str, float]:
+    """Adds `server_us`, the servers' processor time for an operation. `meanwhile` is called when the warm-up is over.
+    Latencies are those of the slowest process."""
+    servers = addresses or system.addresses
+    with ExitStack() as stack:
+        generators = []
+        for number in range(processes):
+            first = number % len(servers)
+            command = [system.load, mode, commas(servers[first:] + servers[:first]), str(count // processes), str(seconds)]
+            generators.append(stack.enter_context(
+                subprocess.Popen(command, stdout=subprocess.PIPE, text=True, preexec_fn=ENSEMBLES.die_with_parent)))
+        outputs = [generator.stdout for generator in generators if generator.stdout]
+        if {output.readline() for output in outputs} == {"started\n"} and meanwhile:
             meanwhile()
         pids = [process.pid for process in system.processes if process.poll() is None]
         before = sum(map(process_nanoseconds, pids))
-        line = generator.stdout.readline()
+        lines = [output.readline() for output in outputs]
         spent = sum(map(process_nanoseconds, pids)) - before
-    if generator.returncode != 0:
-        raise BenchError(f"{system.name}: the load failed with exit code {generator.returncode}: {' '.join(command)}")
-    result: dict[str, float] = json.loads(line)
-    return {**result, "server_us": spent / 1e3 / result["operations"]}
+    if codes := [generator.returncode for generator in generators if generator.returncode != 0]:
+        raise BenchError(f"{system.name}: the load failed with exit code {codes[0]}: {' '.join(command)}")
+    results = [json.loads(line) for line in lines]
+    operations = sum(result["operations"] for result in results)
+    return {**{key: max(result[key] for result in results) for key in results[0]},
+            "operations": operations, "server_us": spent / 1e3 / operations}
 
 
 def requests(system: Any, mode: str, seconds: float) -> Iterator[Figure]:
-    many = load(system, mode, CLIENTS, seconds)
+    many = load(system, mode, CLIENTS, seconds, processes=PROCESSES)
     yield f"{REQUESTS[mode]}, {CLIENTS} clients", "/s", many["operations"] / many["seconds"]
     yield f"{REQUESTS[mode]}, {CLIENTS} clients, p99", "ms", many["p99_us"] / 1e3
     yield f"{REQUESTS[mode]}, {CLIENTS} clients, server CPU", "us/op", many["server_us"]
