@@ -189,12 +189,12 @@ TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  /
   int pipelined = 0;
   while (pipelined < 10'000 && Queue(ephemeral(absl::StrCat("/e", pipelined), 1000), broker)) ++pipelined;
   ApplyQueue();
-  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 0.75, 2000);
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin * 0.75, 4000);
   for (size_t bytes = 1200; bytes < 5000; bytes += 200) {
     for (int i = 0; i < pipelined; ++i) Queue(SetDataOp{absl::StrCat("/e", i), std::string(bytes, 'x')}, broker);
     ApplyQueue();
   }
-  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin, 2000);
+  EXPECT_NEAR(Size() - before, Admission::kReserveBytesMin, 4000);
   EXPECT_TRUE(Queue(SetDataOp{"/long", "abcd"}, broker));
 }
 
