@@ -26,9 +26,9 @@ class MemoryStore final : public ObjectStore {
     const std::string& bytes = objects.at(name);
     return tail == 0 || tail >= bytes.size() ? bytes : bytes.substr(bytes.size() - tail);
   }
-  absl::Status List(const std::string& folder, absl::FunctionRef<absl::Status(const std::string&)> visit) override {
+  absl::Status ListAfter(const std::string& folder, const std::string& after, Visit visit) override {
     SYNOD_RETURN_IF_ERROR(Call());
-    for (const std::string& name : Names(folder)) SYNOD_RETURN_IF_ERROR(visit(name));
+    for (const std::string& name : Names(folder)) SYNOD_RETURN_IF_ERROR(name > after ? visit(name) : absl::OkStatus());
     return absl::OkStatus();
   }
   absl::Status Delete(const std::string& name) override {

@@ -17,6 +17,7 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
+#include "coordinator/cli/store_arguments.h"
 #include "coordinator/cli/stores/stored_archive.h"
 
 namespace synod::cli {
@@ -27,7 +28,8 @@ struct BackupOptions {
   bool verify = false;
   bool follow = false;
   std::string backup_every;
-  std::string store_config, download, keep, upload_every;
+  StoreArguments store;  // its location is `path`
+  std::string download, keep, upload_every;
 };
 
 // Holds an archive on its way to or from a bucket. Only its owner may enter it.
@@ -186,7 +188,8 @@ int RunBackup(Environment& env, const BackupOptions& options) {
   if (!bucket && options.verify) return VerifyBackupPath(env, options.path);
   Interrupts interrupts;
   if (!bucket) return WriteBackup(env, options, nullptr, interrupts);
-  const auto store = stores::OpenStore(options.path, options.store_config, [&] { return interrupts.interrupted(); });
+  const auto store =
+      StoreArguments{options.path, options.store.config_file, options.store.key_file}.Open(env, interrupts);
   if (!store.ok()) return env.UsageError(std::string(store.status().message()));
   if (options.verify || !options.download.empty()) return ReadBucket(env, options, store->get());
   return WriteBackup(env, options, store->get(), interrupts);
@@ -206,7 +209,7 @@ void AddBackup(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--backup-every", options->backup_every,
                    "With --follow: the TIME between the archive's backups (default 24h)")
       ->needs(follow);
-  verb->add_option("--store-config", options->store_config, "For a bucket: its endpoint and keys")->type_name("FILE");
+  options->store.AddFileOptions(verb);
   verb->add_option("--upload-every", options->upload_every, "With --follow: the TIME between uploads (default 10s)")
       ->needs(follow);
   verb->add_option("--keep", options->keep, "Delete from a bucket what is not needed to go back this TIME")

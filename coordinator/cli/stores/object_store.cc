@@ -34,12 +34,13 @@ class DirectoryStore final : public ObjectStore {
     return bytes;
   }
 
-  absl::Status List(const std::string& folder, absl::FunctionRef<absl::Status(const std::string&)> visit) override {
+  absl::Status ListAfter(const std::string& folder, const std::string& after, Visit visit) override {
     const absl::StatusOr<std::vector<std::string>> entries = fs_.List(Where(folder));
     if (!entries.ok()) return absl::IsNotFound(entries.status()) ? absl::OkStatus() : entries.status();
     for (const std::string& entry : *entries) {
       const std::string name = folder + entry;
-      SYNOD_RETURN_IF_ERROR(fs_.IsDirectory(Where(name)) ? List(name + "/", visit) : visit(name));
+      if (name <= after && !after.starts_with(name + "/")) continue;
+      SYNOD_RETURN_IF_ERROR(fs_.IsDirectory(Where(name)) ? ListAfter(name + "/", after, visit) : visit(name));
     }
     return absl::OkStatus();
   }
@@ -61,9 +62,9 @@ class DirectoryStore final : public ObjectStore {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const std::string& location, const std::string& config_file,
-                                                       std::function<bool()> cancelled) {
-  if (IsBucketUrl(location)) return OpenS3Store(location, config_file, std::move(cancelled));
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const StoreSettings& settings) {
+  const std::string& location = settings.location;
+  if (IsBucketUrl(location)) return OpenS3Store(location, settings.config_file, settings.cancelled);
   if (location.empty() || location == "-" || location.find(":/") != std::string::npos)
     return absl::InvalidArgumentError(absl::StrCat("'", location, "' is neither a directory nor s3://BUCKET/PREFIX"));
   return std::make_unique<DirectoryStore>(location);

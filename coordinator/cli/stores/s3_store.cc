@@ -106,7 +106,7 @@ class S3Store final : public ObjectStore {
     return bytes;
   }
 
-  absl::Status List(const std::string& folder, absl::FunctionRef<absl::Status(const std::string&)> visit) override {
+  absl::Status ListAfter(const std::string& folder, const std::string& after, Visit visit) override {
     for (std::string token;;) {
       // libcurl signs the query as it is, so it must be sorted and encoded.
       const std::string query = absl::StrCat("?", token.empty() ? "" : "continuation-token=" + Encoded(token) + "&",
@@ -118,7 +118,8 @@ class S3Store final : public ObjectStore {
       if (!xml.well_formed || !xml.texts.contains("ListBucketResult") || (more && (next.empty() || next == token)))
         return absl::UnavailableError(Where(folder) + ": the response is no listing; check the endpoint");
       for (const std::string& key : xml.texts["Key"]) {
-        if (key.starts_with(prefix_ + folder)) SYNOD_RETURN_IF_ERROR(visit(key.substr(prefix_.size())));
+        if (key.starts_with(prefix_ + folder) && key > prefix_ + after)
+          SYNOD_RETURN_IF_ERROR(visit(key.substr(prefix_.size())));
       }
       if (!more) return absl::OkStatus();
       token = next;

@@ -12,7 +12,7 @@ namespace synod::cli {
 
 CLI::Option* StoreOptions::AddTo(CLI::App* verb) {
   verb->add_option("STORE", location, "A directory, or s3://BUCKET/PREFIX")->required();
-  verb->add_option("--store-config", config_file, "For a bucket: its endpoint and keys")->type_name("FILE");
+  AddFileOptions(verb);
   const auto parse = [this](std::string& text) -> std::string {
     if (to_time_ms = ParseMoment(text); to_time_ms.has_value()) return "";
     const absl::StatusOr<LogPosition> position = ParseLogPosition(text, absl::Now());
@@ -39,7 +39,7 @@ absl::StatusOr<std::vector<topic_backup::PointName>> StoreOptions::Points(stores
 
 int StoreOptions::Run(Environment& env, const std::function<int(stores::ObjectStore*, Interrupts&)>& action) const {
   Interrupts interrupts;
-  const auto store = stores::OpenStore(location, config_file, [&interrupts] { return interrupts.interrupted(); });
+  const auto store = Open(env, interrupts);
   return store.ok() ? action(store->get(), interrupts) : env.UsageError(std::string(store.status().message()));
 }
 

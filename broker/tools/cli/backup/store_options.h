@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "broker/tools/backup/catalog.h"
 #include "coordinator/cli/environment.h"
+#include "coordinator/cli/store_arguments.h"
 
 namespace CLI {
 class Option;
@@ -17,8 +18,7 @@ class Option;
 
 namespace synod::cli {
 
-struct StoreOptions {
-  std::string location, config_file;
+struct StoreOptions : StoreArguments {
   std::optional<int64_t> to_time_ms;
 
   // Returns the option --to-time.

@@ -44,7 +44,7 @@ class StoresTest : public ::testing::Test {
 };
 
 TEST_F(StoresTest, ADirectoryKeepsPrivateFilesAndNoEmptyFolders) {
-  const std::unique_ptr<ObjectStore> store = *OpenStore(root_ + "/store", "", nullptr);
+  const std::unique_ptr<ObjectStore> store = *OpenStore({root_ + "/store"});
   std::vector<std::string> names;
   const auto add = [&names](const std::string& name) {
     names.push_back(name);
@@ -65,9 +65,9 @@ TEST_F(StoresTest, WrongLocationsAndSettingsAreRefusedWithoutShowingASecret) {
   const std::string good = "endpoint=http://127.0.0.1:1/\nregion=r\naccess.key.id=i\nsecret.access.key=s3cret\n";
   file_.Replace(good);
   EXPECT_EQ(ReadS3Config(file_.path())->endpoint, "http://127.0.0.1:1");
-  EXPECT_EQ((*OpenStore("s3://b/p", file_.path(), nullptr))->Where("x"), "s3://b/p/x");
+  EXPECT_EQ((*OpenStore({"s3://b/p", file_.path()}))->Where("x"), "s3://b/p/x");
   for (const char* location : {"", "s3://", "s3:/b", "s3://b/../c", "s3://b/p q", "gs://b", "https://host/b"})
-    EXPECT_TRUE(absl::IsInvalidArgument(OpenStore(location, file_.path(), nullptr).status())) << location;
+    EXPECT_TRUE(absl::IsInvalidArgument(OpenStore({location, file_.path()}).status())) << location;
   for (const char* line : {"s3cret", "secret.access.key=\"s3cret\"", "session.token=s3cret\\nx: y", "region=",
                            "endpoint=host", "endpoint=https://i:s3cret@host", "endpoint=https://host/bucket"}) {
     file_.Replace(good + line);

@@ -1,0 +1,20 @@
+#include "coordinator/cli/store_arguments.h"
+
+#include "coordinator/cli/commands.h"
+
+namespace synod::cli {
+
+void StoreArguments::AddFileOptions(CLI::App* verb) {
+  verb->add_option("--store-config", config_file, "For a bucket: its endpoint and keys")->type_name("FILE");
+}
+
+absl::StatusOr<std::unique_ptr<stores::ObjectStore>> StoreArguments::Open(Environment& env,
+                                                                          const Interrupts& interrupts) const {
+  return stores::OpenStore({.location = location,
+                            .config_file = config_file,
+                            .key_file = key_file,
+                            .retry_for = env.settings.timeout,
+                            .cancelled = [&interrupts] { return interrupts.interrupted(); }});
+}
+
+}  // namespace synod::cli
