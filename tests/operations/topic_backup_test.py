@@ -1,18 +1,17 @@
-"""`synod topic undelete`, and `synod topic backup` and `restore` with a directory, as docs/topic_backup.md describes them."""
+"""`synod topic backup` and `restore` with a directory, as docs/topic_backup.md describes them."""
 import json
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
 from tests import BIN
 from tests.harness import drivers
-from tests.harness.kafka_load import librdkafka
-from tests.harness.kafka_sites import SynodSite, synod, wait
+from tests.harness.kafka_sites import SynodSite, synod
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.operations.restoring import flip_byte
+from tests.operations.sample_topics import contents, described, fill
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 
@@ -21,97 +20,6 @@ CLUSTER_AUTHORIZATION_FAILED = 31
 def shared_site(tmp_path_factory):
     with SynodSite(tmp_path_factory.mktemp("site") / "synod", 21000, 3, {"default.replication.factor": 3}) as site:
         yield site
-
-
-def described(site, topic):
-    return json.loads(site.synod("--json", "topic", "describe", topic))
-
-
-def fill(site, topic):
-    """A start within a batch, an aborted transaction, and a partition whose records are all deleted."""
-    site.create(topic, 3, "retention.ms=123456789", "segment.bytes=1048576")
-    driver = librdkafka(site)
-    for partition, start in ((0, 3), (2, 10)):
-        site.produce(topic, range(10), "-p", str(partition), "-X", "linger.ms=200")
-        driver.ask("delete_records", topic=topic, partition=partition, offset=start)
-    producer = drivers.TransactionalProducer(driver, topic)
-    producer.begin().send(topic, "aborted", 1).abort()
-    producer.begin().send(topic, "committed", 1).commit()
-    driver.end()
-    wait(lambda: (1, 2) in site.records(topic, "read_committed") and described(site, topic)["partitions"][1]["end_offset"] == 4,
-         "the markers")
-    return contents(site, topic)
-
-
-def contents(site, topic):
-    def ranges():
-        partitions = described(site, topic)["partitions"]
-        led = all("end_offset" in each and len(each["in_sync"]) == len(each["replicas"]) for each in partitions)
-        return led and [(each["first_offset"], each["end_offset"], len(each["replicas"])) for each in partitions]
-    wait(lambda: '"partitions"' in site.synod("--json", "topic", "describe", topic, code=None), f"{topic} is known")
-    return wait(ranges, f"{topic} is in sync"), site.records(topic), site.records(topic, "read_committed")
-
-
-def kept_files(site):
-    return [path for broker in site.broker_ids() for path in Path(site.broker_data(broker)).glob("quarantine/*")]
-
-
-def test_b30_a_deleted_topic_comes_back_beside_a_new_one_and_can_be_purged(site):
-    before = fill(site, "orders")
-    first_id = site.synod("get", "/brokers/topics/orders")
-    assert "brings it back until" in site.synod("topic", "delete", "orders")
-    site.create("orders")
-    site.produce("orders", ["new life"])
-    assert json.loads(site.synod("--json", "topic", "undelete"))["topic"] == "orders"
-    assert "--as" in site.synod("topic", "undelete", "orders", code=1)
-    assert "letters" in site.synod("topic", "undelete", "orders", "--as", "../up", code=1)
-    site.kill_broker(2)
-    site.start_broker(2)
-    site.wait_broker(2)
-    assert all("\nsynod_broker_quarantined_replicas 0\n" in site._page(broker, "metrics") for broker in site.broker_ids())
-    assert "no broker reports" in site.synod("topic", "quarantine")
-    site.synod("topic", "undelete", "orders", "--as", "orders-old")
-    assert contents(site, "orders-old") == before
-    assert described(site, "orders-old")["settings"] == {"retention.ms": "123456789", "segment.bytes": "1048576"}
-    assert json.loads(site.synod("get", "/brokers/topics/orders-old"))["topic_id"] != json.loads(first_id)["topic_id"]
-    site.produce("orders-old", ["next"], "-p", "2")
-    assert site.records("orders-old")[2, 10][1] == "next"
-    assert "keep no deleted topic" in site.synod("topic", "undelete", "orders", code=1)
-
-    for topic in ("orders", "orders-old"):
-        site.synod("topic", "delete", topic)
-        site.synod("topic", "purge", topic)
-    wait(lambda: not kept_files(site), "the files are erased")
-    assert "keep no deleted topic" in site.synod("topic", "undelete")
-
-
-def test_b30_an_undelete_waits_for_a_stopped_broker_unless_it_is_partial(site):
-    before = fill(site, "partial")
-    site.kill_broker(3, "TERM")
-    site.synod("topic", "delete", "partial")
-    wait(lambda: len(kept_files(site)) == 2, "the running brokers keep it")
-    quickly = ["--servers", site.hosts(), "--timeout", "3s", "topic", "undelete", "partial"]
-    assert "6 of the 9 replicas" in synod(*quickly, code=1)
-    site.start_broker(3)
-    site.synod("topic", "undelete", "partial")
-    assert contents(site, "partial") == before
-
-    site.synod("topic", "delete", "partial")
-    wait(lambda: len(kept_files(site)) == 3, "all brokers keep it")
-    site.kill_broker(3)
-    subprocess.run(["rm", "-r", Path(site.broker_data(3), "quarantine")], check=True)
-    site.start_broker(3)
-    wait(lambda: not site.synod("ls", "/synod/quarantine/3").strip(), "broker 3 reports the loss")
-    synod(*quickly, "--partial")
-    assert contents(site, "partial") == before, "with three replicas again"
-    assert "undelete --partial` ran although the brokers report 6 of the 9" in site.synod("loss", "list")
-
-    site.kill_broker(3, "TERM")
-    site.synod("topic", "delete", "partial")
-    synod(*quickly, "--partial")
-    site.start_broker(3)
-    assert contents(site, "partial") == before, "the broker that was stopped has copied it"
-    assert "no broker reports" in site.synod("topic", "quarantine")
 
 
 def test_p2_p3_a_restore_to_a_time_has_the_offsets_settings_and_groups(site, tmp_path):
@@ -159,17 +67,6 @@ def test_a_single_backup_takes_as_many_rounds_as_it_needs_and_names_topics_that_
     site.synod("topic", "backup", tmp_path, "--topics", "long|short", "--every", "1ms")
     assert [topic["offsets"] for topic in json.loads(synod("--json", "topic", "backup", tmp_path, "--list"))["topics"]] == [8000, 0]
     assert "long does not match --topics" in site.synod("topic", "backup", tmp_path, "--topics", "short")
-
-
-def test_b30_names_that_are_ambiguous_are_refused(site):
-    for _ in range(2):
-        site.create("twice")
-        site.synod("topic", "delete", "twice")
-    site.create("a.b")
-    for verb in ("undelete", "purge"):
-        assert "choose one with --id" in site.synod("topic", verb, "twice", code=1)
-    first = next(each["id"] for each in map(json.loads, site.synod("--json", "topic", "undelete").splitlines()) if each["topic"] == "twice")
-    assert "collides" in site.synod("topic", "undelete", "twice", "--id", first, "--as", "a_b", code=1)
 
 
 def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path):
