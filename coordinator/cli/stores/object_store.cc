@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/stores/encrypted_store.h"
 #include "coordinator/cli/stores/s3_store.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/server/backup/private_file.h"
@@ -60,14 +61,19 @@ class DirectoryStore final : public ObjectStore {
   storage::PosixFileSystem fs_;
 };
 
-}  // namespace
-
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const StoreSettings& settings) {
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenLocation(const StoreSettings& settings) {
   const std::string& location = settings.location;
   if (IsBucketUrl(location)) return OpenS3Store(location, settings.config_file, settings.cancelled);
   if (location.empty() || location == "-" || location.find(":/") != std::string::npos)
     return absl::InvalidArgumentError(absl::StrCat("'", location, "' is neither a directory nor s3://BUCKET/PREFIX"));
   return std::make_unique<DirectoryStore>(location);
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenStore(const StoreSettings& settings) {
+  SYNOD_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store, OpenLocation(settings));
+  return WithEncryption(std::move(store), settings);
 }
 
 }  // namespace synod::stores
