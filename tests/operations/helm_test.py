@@ -30,6 +30,10 @@ def the_chart_renders_consistent_and_restricted_objects(_):
     equal(len(templates), 6, "kinds of pod")
     for container in templates["synod-continuous-backup"]["spec"]["containers"]:
         check("/run/synod-secrets/store/store.properties" in run(*container["command"], code=2).stderr, "the command has a wrong option")
+        check("--key-file" not in container["command"], "a store is encrypted by default")
+    encrypted = render({**EVERYTHING, "continuousBackup.encrypted": True})["Deployment", "synod-continuous-backup"]
+    equal([" --key-file /run/synod-secrets/store/backup.key" in " ".join(container["command"])
+           for container in encrypted["spec"]["template"]["spec"]["containers"]], [True, True], "both backups have the key")
     for template in templates.values():
         check(template["spec"]["securityContext"]["runAsNonRoot"], "a pod may run as root")
         check(template["spec"]["containers"][0]["securityContext"]["readOnlyRootFilesystem"], "a root file system is writable")

@@ -117,6 +117,8 @@ continuousBackup:
   store: ""
   # The Secret with the key store.properties.
   existingSecret: ""
+  # Encrypts a new store with the Secret's key backup.key.
+  encrypted: false
   keep: 14d
   # Further arguments of `synod topic backup`, such as [--every, 30s].
   topicOptions: []

@@ -3,6 +3,9 @@
 {{- $secret := required "set continuousBackup.existingSecret to the Secret that holds store.properties" $backup.existingSecret }}
 {{- $values := merge (dict "secrets" (list $secret)) .Values.jobs }}
 {{- $common := list $backup.store "--follow" "--store-config" (printf "/run/synod-secrets/%s/store.properties" $secret) "--keep" ($backup.keep | default "14d") }}
+{{- if $backup.encrypted }}
+{{- $common = concat $common (list "--key-file" (printf "/run/synod-secrets/%s/backup.key" $secret)) }}
+{{- end }}
 {{- $commands := dict "topics" (concat (list "synod" "topic" "backup") $common ($backup.topicOptions | default list)) "ensemble" (concat (list "synod" "backup") $common) }}
 apiVersion: apps/v1
 kind: Deployment
