@@ -8,7 +8,7 @@ set(disks_options LABELS root PROGRAMS kafka_driver SHARE SYNOD_DISK_RECORDS=10 
 set(topic_backup_options PROGRAMS kafka_driver INPUTS scripts/cluster.sh broker/protocol/messages.txt)
 set(undelete_options PROGRAMS kafka_driver INPUTS scripts/cluster.sh)
 set(rebuild_options LABELS root helm PROGRAMS kafka_driver wall_clock INPUTS docs/runbooks.md docs/topic_backup.md scripts/garage.sh
-  scripts/packaging/config)
+  docs/security.md docs/cli.md scripts/packaging/config)
 set(outages_options TIMEOUT 2400 SHARE SYNOD_OUTAGES=3 INPUTS broker/protocol/messages.txt)
 set(outdated_disk_options SHARE SYNOD_OUTDATED_STEP=7)
 set(helm_options LABELS root helm INPUTS scripts/helm.sh scripts/packaging/helm scripts/packaging/monitoring)
