@@ -33,7 +33,7 @@ function Deletion({ title, label, kind, name, warning, apply }: Props): JSX.Elem
 export function DeleteTopic({ name }: { name: string }): JSX.Element {
   return (
     <Deletion title="Delete topic" kind="Topic" name={name} apply={() => send("delete", "/topic", { name }).then(() => { navigate(href("topics")); })}
-      warning="Its records are deleted. While the brokers still keep deleted topics, `synod topic undelete` brings it back." />
+      warning="Its records are deleted. The brokers may keep its files for a while, unless disk space is short; `synod topic undelete` shows whether they do." />
   );
 }
 
