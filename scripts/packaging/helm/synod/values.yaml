@@ -119,6 +119,8 @@ continuousBackup:
   existingSecret: ""
   # Encrypts a new store with the Secret's key backup.key.
   encrypted: false
+  # An existing ServiceAccount with a cloud role, for credentials=web-identity. The cloud's webhook (IRSA on EKS) adds the token to the pod.
+  serviceAccountName: ""
   keep: 14d
   # Further arguments of `synod topic backup`, such as [--every, 30s].
   topicOptions: []

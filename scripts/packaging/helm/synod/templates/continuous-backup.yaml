@@ -22,6 +22,9 @@ spec:
       labels: {{- include "synod.selector" (list . "continuous-backup") | nindent 8 }}
     spec:
       {{- include "synod.pod" (list . $values) | nindent 6 }}
+      {{- with $backup.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       containers:
         {{- range $name, $command := $commands }}
         {{- if or (eq $name "ensemble") (gt (int $.Values.broker.replicas) 0) }}
