@@ -58,8 +58,9 @@ synod_library(mirror migration/mirror PROFILE light DEPS zkobserver zkdata migra
 
 # ---- server: sessions, listeners and synod-coordinator ----
 synod_library(backup server/backup PROFILE moderate DEPS statemachine storage_files interfaces consensus LIBS OpenSSL::Crypto)
-synod_library(service server/service DEPS audit roster node statemachine watches sessions tree access)
-synod_library(inspect server/inspect PROFILE light DEPS audit roster service tree access proto)
+synod_library(backup_records server/backup_records PROFILE light)
+synod_library(service server/service DEPS backup_records audit roster node statemachine watches sessions tree access)
+synod_library(inspect server/inspect PROFILE light DEPS backup_records audit roster service tree access proto)
 synod_library(frontdoor_grpc server/frontdoor/grpc DEPS inspect audit tls backup roster service tree access process proto
   LIBS gRPC::grpc++ gRPC::grpc++_reflection)
 synod_library(frontdoor_commands server/frontdoor/commands PROFILE light DEPS audit roster service tree access LIBS nlohmann_json::nlohmann_json)
@@ -68,7 +69,7 @@ synod_library(frontdoor_zookeeper server/frontdoor/zookeeper
 synod_library(console server/console PROFILE light DEPS audit frontdoor_commands service access http LIBS nlohmann_json::nlohmann_json)
 synod_library(console_znodes server/console/znodes PROFILE light DEPS console service tree access http)
 synod_library(console_ensemble server/console/ensemble PROFILE light DEPS console inspect service access http proto)
-synod_library(frontdoor_admin server/frontdoor/admin PROFILE light DEPS console audit tls frontdoor_commands service tree access http
+synod_library(frontdoor_admin server/frontdoor/admin PROFILE light DEPS backup_records console audit tls frontdoor_commands service tree access http
   LIBS nlohmann_json::nlohmann_json)
 synod_library(server server PROFILE moderate
   DEPS console console_znodes console_ensemble frontdoor_grpc frontdoor_zookeeper frontdoor_commands frontdoor_admin inspect service backup
@@ -83,8 +84,8 @@ synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper c
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
 
 # ---- cli: synod ----
-synod_library(stores cli/stores PROFILE light DEPS backup storage_files process LIBS PkgConfig::CURL PkgConfig::EXPAT OpenSSL::Crypto)
+synod_library(stores cli/stores PROFILE light DEPS backup storage_files process LIBS PkgConfig::CURL PkgConfig::EXPAT OpenSSL::Crypto nlohmann_json::nlohmann_json sodium)
 synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
-  DEPS stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls access proto
+  DEPS backup_records stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls access proto
   LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
 synod_binary(synod cli DEPS broker_tools_cli broker_tools_schemas)

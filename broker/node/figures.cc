@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/access/acl_table.h"
+#include "broker/cluster/link_image.h"
 #include "broker/controller/election.h"
 #include "broker/handlers/metadata/live_leader.h"
 #include "broker/node/node.h"
@@ -87,6 +88,10 @@ Figures Node::GetFigures() const {
   figures.controller = image.controller().broker;
   figures.controller_epoch = image.controller().epoch;
   figures.topics = static_cast<int32_t>(image.topics().size());
+  for (const auto& [name, topic] : image.topics()) {
+    const cluster::LinkedTopic* const linked = image.links().Following(topic.id);
+    figures.restoring_topics += linked != nullptr && linked->restoring() ? 1 : 0;
+  }
   const auto quota_counts = [](const users::Throttler::Direction& of) {
     return QuotaCounts{of.throttled_responses, of.throttled_ms, of.meters.size()};
   };

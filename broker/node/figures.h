@@ -145,6 +145,7 @@ struct Figures {
   int32_t controller_epoch = 0;
   PartitionCounts partitions;
   int32_t topics = 0;
+  int32_t restoring_topics = 0;
   uint64_t unacknowledged_losses = 0;  // in the whole cluster (B32)
   std::vector<BrokerLine> brokers;     // by id
 

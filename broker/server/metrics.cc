@@ -145,6 +145,8 @@ void Cluster(const node::Figures& f, PrometheusText* out) {
       .Add(f.partitions.truncated);
   out->Gauge("synod_broker_unacknowledged_losses", "Data losses in the cluster that no operator has acknowledged")
       .Add(f.unacknowledged_losses);
+  out->Gauge("synod_broker_restoring_topics", "Topics in the cluster whose restore has not ended")
+      .Add(f.restoring_topics);
   out->Counter("synod_broker_isr_shrinks_total", "Replicas that this broker removed from an ISR").Add(f.isr_shrinks);
   out->Counter("synod_broker_isr_expands_total", "Replicas that this broker added to an ISR").Add(f.isr_expands);
   out->Counter("synod_broker_leader_changes_total", "Times this broker became the leader of a partition")

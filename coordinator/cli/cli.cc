@@ -158,7 +158,8 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
     add(app, env, run);
   }
   env.add_broker_verbs(app, env, run);
-  for (auto add : {&AddBackup, &AddMigrate, &AddTop, &AddSession, &AddLimit, &AddCerts}) add(app, env, run);
+  for (auto add : {&AddBackup, &AddBackups, &AddMigrate, &AddTop, &AddSession, &AddLimit, &AddCerts})
+    add(app, env, run);
   AddZkCliVerbs(app, env, run);
 }
 

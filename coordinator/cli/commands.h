@@ -59,6 +59,7 @@ void AddZkCliVerbs(CLI::App& app, Environment& env, Run& run);  // zkcli_command
 void AddCerts(CLI::App& app, Environment& env, Run& run);       // certs_command.cc
 void AddTop(CLI::App& app, Environment& env, Run& run);         // top_command.cc
 void AddSession(CLI::App& app, Environment& env, Run& run);     // session_commands.cc
+void AddBackups(CLI::App& app, Environment& env, Run& run);     // backups_command.cc
 void AddLimit(CLI::App& app, Environment& env, Run& run);       // limit_commands.cc
 
 // The verbs of `ensemble` that change the membership; membership_commands.cc.

@@ -33,7 +33,7 @@ constexpr char kHelp[] =
     "lock PATH -- COMMAND                elect PATH -- COMMAND   ensemble status|members|transfer|snapshot|digest\n"
     "backup FILE                         ensemble add|remove|promote|demote|replace|set-address\n"
     "top [--by ORDER] [--once]           session list            session show|expire ID\n"
-    "limit list                          limit set|delete SUBJECT\n"
+    "limit list                          limit set|delete SUBJECT   backups list|forget\n"
     "migrate --from-zookeeper SOURCE [--check]   migrate --status\n"
     "topic create|list|describe|delete|alter|quarantine|adopt|purge|rebalance|recover\n"
     "topic delete-records|elect|undelete|backup|restore\n"

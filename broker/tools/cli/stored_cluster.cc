@@ -285,6 +285,12 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
   for (const auto& [topic, status] : cluster.recoveries) cluster.health.AddWaits(topic, status);
   cluster.health.knows_waits = true;
   SYNOD_RETURN_IF_ERROR(ReadLinks(root, &cluster.health));
+  SYNOD_ASSIGN_OR_RETURN(const auto linked,
+                         Children(root + std::string(layout::kLinkedTopicsPath), /*with_data=*/true));
+  for (const client::ListEntry& entry : linked) {
+    const std::optional<std::string> topic = kafka::RestoringTopic(entry.data.value_or(""));
+    if (topic.has_value() && cluster.partitions.contains({*topic, 0})) cluster.health.restoring.insert(*topic);
+  }
   return cluster;
 }
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/link_znodes.h"
 #include "broker/cluster/topic_config.h"
 #include "coordinator/base/printable.h"
 
@@ -134,16 +135,39 @@ std::string LossSummary(const ClusterHealth& cluster) {
       Printable(text.substr(0, kMaxLossShown)), ".");
 }
 
-void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
-  const std::string summary = LossSummary(cluster);
-  if (summary.empty()) return;
-  const std::string advice = "Run `synod loss list`, and see docs/runbooks.md#data-loss.";
+// It goes first unless something else is wrong.
+void AddHealthWarning(const std::string& summary, const std::string& advice, HealthVerdict* verdict) {
   if (verdict->level == "ok") {
     *verdict = {"warning", summary + " " + verdict->summary, advice};
   } else {
     absl::StrAppend(&verdict->summary, " ", summary);
     absl::StrAppend(&verdict->advice, verdict->advice.empty() ? "" : " ", advice);
   }
+}
+
+void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  if (const std::string summary = LossSummary(cluster); !summary.empty())
+    AddHealthWarning(summary, "Run `synod loss list`, and see docs/runbooks.md#data-loss.", verdict);
+}
+
+// REQUIRES a topic.
+std::string SomeTopicNames(const std::set<std::string>& topics) {
+  constexpr size_t kMaxNamed = 10;
+  const size_t named = std::min(topics.size(), kMaxNamed);
+  return Printable(absl::StrJoin(topics.begin(), std::next(topics.begin(), static_cast<int>(named)), ", ")) +
+         (topics.size() > named ? absl::StrCat(" and ", topics.size() - named, " more") : "");
+}
+
+void AddUnfinishedRestores(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  if (cluster.restoring.empty()) return;
+  const bool one = cluster.restoring.size() == 1;
+  AddHealthWarning(
+      absl::StrCat("The restore of ", one ? "topic " : "topics ", SomeTopicNames(cluster.restoring),
+                   " is unfinished, so producers cannot write to ", one ? "it." : "them."),
+      absl::StrCat(
+          "If `synod topic restore` has stopped, run it again, with --salvage if an object is damaged, or delete the ",
+          one ? "topic." : "topics."),
+      verdict);
 }
 
 void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
@@ -159,13 +183,9 @@ void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
 
 // Not during an outage, which has more urgent things to say.
 void AddUnreplicatedTopics(const ClusterHealth& cluster, HealthVerdict* verdict) {
-  constexpr size_t kMaxNamed = 10;
   const std::set<std::string>& topics = cluster.unreplicated_topics;
   if (topics.empty() || cluster.online.size() < 2 || verdict->level != "ok") return;
-  const size_t named = std::min(topics.size(), kMaxNamed);
-  const std::string names = absl::StrJoin(topics.begin(), std::next(topics.begin(), static_cast<int>(named)), ", ");
-  absl::StrAppend(&verdict->summary, topics.size() == 1 ? " Topic " : " Topics ", Printable(names),
-                  topics.size() > named ? absl::StrCat(" and ", topics.size() - named, " more") : "",
+  absl::StrAppend(&verdict->summary, topics.size() == 1 ? " Topic " : " Topics ", SomeTopicNames(topics),
                   topics.size() == 1 ? " has" : " have", " only one replica.");
   absl::StrAppend(&verdict->advice, verdict->advice.empty() ? "" : " ",
                   "To survive the loss of a disk, run `synod topic alter ", Printable(*topics.begin()),
@@ -180,6 +200,12 @@ std::string BrokerNames(const std::set<int32_t>& ids) {
 
 std::string StartAdvice(const std::set<int32_t>& ids) {
   return absl::StrCat("Start ", BrokerNames(ids), ", and check the log for the cause.");
+}
+
+std::optional<std::string> RestoringTopic(std::string_view linked_topic) {
+  constexpr size_t kMaxTopicName = 249;
+  const auto topic = broker::cluster::DecodeLinkedTopic(linked_topic, /*version=*/-1);
+  return topic.ok() && topic->restoring() ? std::optional(topic->name.substr(0, kMaxTopicName)) : std::nullopt;
 }
 
 void SortLosses(std::vector<broker::cluster::Loss>* losses) {
@@ -249,6 +275,7 @@ HealthVerdict ClusterHealth::Assess() const {
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
   AddLinkState(*this, &verdict);
+  AddUnfinishedRestores(*this, &verdict);
   AddLossWarning(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   AddUnreplicatedTopics(*this, &verdict);

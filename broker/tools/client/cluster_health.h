@@ -5,8 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -56,8 +58,8 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem, then a faulty log directory, the links, the losses, the brokers in maintenance, and the
-  // topics with one replica, which are no fault.
+  // Names the worst problem, then a faulty log directory, the links, unfinished restores, the losses, the brokers in
+  // maintenance, and the topics with one replica, which are no fault.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;
@@ -67,7 +69,8 @@ struct ClusterHealth {
   bool has_cluster_id = true;
   BrokerConditions conditions;
   broker::cluster::LinkReports links;
-  bool knows_waits = false;  // AddWaits was called for all topics that have any
+  std::set<std::string> restoring;  // topics whose restore has not ended
+  bool knows_waits = false;         // AddWaits was called for all topics that have any
   absl::StatusOr<std::vector<broker::cluster::Loss>> losses = std::vector<broker::cluster::Loss>();  // oldest first
 
   // Counted by AddPartition.
@@ -88,6 +91,8 @@ struct ClusterHealth {
 std::string BrokerNames(const std::set<int32_t>& ids);
 // "Start broker 1, and check the log for the cause."
 std::string StartAdvice(const std::set<int32_t>& ids);
+// The topic's name if this content of /synod/linked_topics/ID is that of an unfinished restore.
+std::optional<std::string> RestoringTopic(std::string_view linked_topic);
 // Oldest first.
 void SortLosses(std::vector<broker::cluster::Loss>* losses);
 

@@ -132,6 +132,10 @@ std::shared_ptr<const broker::cluster::LinkReports> Cluster::GetLinkReports(cons
   return *link_reports_.Get([&] { return registry_.LinkReports(brokers); });
 }
 
+std::shared_ptr<const std::set<std::string>> Cluster::GetRestoring(const Metadata& metadata) {
+  return *restoring_.Get([&] { return registry_.Restoring(metadata); });
+}
+
 std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name, const FoundTopic& found) {
   return *details_.Get(name, [&] {
     const std::vector<TopicPartition> partitions = PartitionsOf(name, *found.topic);

@@ -54,6 +54,7 @@ class Cluster {
   std::shared_ptr<const Sizes> GetSizes(const Metadata& metadata, std::chrono::milliseconds max_age = kCacheTime);
   std::shared_ptr<const kafka::BrokerConditions> GetConditions(const Metadata& metadata);
   std::shared_ptr<const broker::cluster::LinkReports> GetLinkReports(const kafka::BrokerConditions& brokers);
+  std::shared_ptr<const std::set<std::string>> GetRestoring(const Metadata& metadata);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
@@ -78,6 +79,7 @@ class Cluster {
   Cached<Sizes> sizes_;
   Cached<kafka::BrokerConditions> conditions_;
   Cached<broker::cluster::LinkReports> link_reports_;
+  Cached<std::set<std::string>> restoring_;
   CachedByName<TopicDetails> details_;
 };
 

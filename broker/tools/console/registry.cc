@@ -117,6 +117,16 @@ broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions
   return links;
 }
 
+std::set<std::string> Registry::Restoring(const Metadata& metadata) const {
+  std::set<std::string> topics;
+  const auto add = [&](const service::ListEntry& entry) {
+    const std::optional<std::string> topic = kafka::RestoringTopic(entry.data.value_or(""));
+    if (topic.has_value() && metadata.topics.contains(*topic)) topics.insert(*topic);
+  };
+  if (service_ != nullptr) ForEachChild(broker::cluster::kLinkedTopicsPath, add).IgnoreError();
+  return topics;
+}
+
 absl::StatusOr<std::vector<broker::cluster::Loss>> Registry::Losses() const {
   std::vector<broker::cluster::Loss> losses;
   if (service_ == nullptr) return losses;

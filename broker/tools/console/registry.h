@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ class Registry {
   kafka::BrokerConditions Conditions(const Metadata& metadata) const;
   // What those brokers report about the links to other clusters.
   broker::cluster::LinkReports LinkReports(const kafka::BrokerConditions& brokers) const;
+  // The topics of `metadata` whose restore has not ended.
+  std::set<std::string> Restoring(const Metadata& metadata) const;
   // Oldest first. NotFound: no broker has ever registered under this chroot, so the list may be elsewhere.
   absl::StatusOr<std::vector<broker::cluster::Loss>> Losses() const;
   // Tells `health` what the controller waits for.

@@ -134,6 +134,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
   health.has_controller = metadata.controller >= 0;
   health.conditions = *cluster.GetConditions(metadata);
   health.links = *cluster.GetLinkReports(health.conditions);
+  health.restoring = *cluster.GetRestoring(metadata);
   for (const auto& [id, broker] : metadata.brokers) {
     health.online.insert(id);
     health.duties[id] = {};

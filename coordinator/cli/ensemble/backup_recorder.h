@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -10,20 +11,29 @@
 
 namespace synod::cli {
 
-// One thread. No failure to record stops a backup: it warns once, and tries again with the next report.
+// One thread. No failure to record stops a backup: it warns once, and tries again with a later report. It writes about
+// once a minute, at once when successes and failures take turns, and the last report when it is destroyed. An
+// unavailable ensemble delays a call by three seconds. It needs no session.
 class BackupRecorder {
  public:
   enum class Kind { kTopics, kEnsemble };
 
   // `store` is the location as the operator gave it. A success is due after each `every`.
   BackupRecorder(Environment* env, Kind kind, const std::string& store, absl::Duration every);
+  ~BackupRecorder();
 
+  // Makes the backup known before its first attempt, which may never end.
+  void Started();
   // The store has everything up to `stored_ms`.
   void Succeeded(int64_t stored_ms);
   // The last success stays as it is.
   void Failed(const absl::Status& problem);
-  // The last success as the ensemble has it now, read linearizably; 0: none, or it cannot be read. It writes nothing.
+  // The highest success that the ensemble has now, read linearizably; 0: none, or it cannot be read. It writes nothing.
   int64_t ReadRecordedMs();
+
+ private:
+  struct Impl;
+  const std::unique_ptr<Impl> impl_;
 };
 
 }  // namespace synod::cli

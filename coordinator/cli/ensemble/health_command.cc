@@ -59,7 +59,8 @@ void AddHealth(CLI::App& app, Environment& env, Run& run) {
   verb->footer(
       "One coordinator's address is enough. Brokers are looked up in the ensemble, and those with a listener for\n"
       "the security.protocol of --command-config (default PLAINTEXT) must respond.\n"
-      "Exit codes: 0 ok; 1 warning: something is down, behind or short, clocks differ, or a loss is not acknowledged;\n"
+      "Exit codes: 0 ok; 1 warning: something is down, behind or short, clocks differ, a loss is not acknowledged,\n"
+      "a backup is overdue, or a restore is unfinished;\n"
       "3 critical: something does not serve, or the state could not be read.\n"
       "Examples:\n"
       "  synod health\n"

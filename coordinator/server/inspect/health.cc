@@ -382,4 +382,14 @@ v1::OverviewReply OverviewOf(uint32_t self, const Answers& answers) {
   return reply;
 }
 
+void AddBackupWarning(const backup_records::Warning& warning, v1::OverviewReply* overview) {
+  const bool current = absl::c_any_of(
+      overview->servers(), [](const v1::ServerOverview& server) { return server.self() && server.report().ready(); });
+  v1::EnsembleHealth& health = *overview->mutable_health();
+  if (warning.summary.empty() || !current || health.level() == "critical") return;
+  health = health.level() == "ok"
+               ? HealthOf("warning", warning.summary + " " + health.summary(), warning.advice)
+               : HealthOf("warning", health.summary() + " " + warning.summary, health.advice() + " " + warning.advice);
+}
+
 }  // namespace synod::inspect

@@ -305,7 +305,11 @@ void Inspector::Stop() { impl_->peers.Stop(); }
 void Inspector::Overview(Done<v1::OverviewReply> done) {
   v1::PeerQuery query;
   query.set_state(true);
-  impl_->Gather(query, std::move(done), [this](const Answers& answers) { return OverviewOf(impl_->self, answers); });
+  impl_->Gather(query, std::move(done), [this](const Answers& answers) {
+    v1::OverviewReply reply = OverviewOf(impl_->self, answers);
+    AddBackupWarning(backup_records::WarningOf(impl_->inspection.Backups(), impl_->clock.WallMillis()), &reply);
+    return reply;
+  });
 }
 
 void Inspector::History(int64_t since_ms, Done<v1::HistoryReply> done) {

@@ -1,17 +1,21 @@
 #include "coordinator/server/service/system_znodes.h"
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <variant>
 
 #include "coordinator/base/quota_format.h"
 #include "coordinator/base/znode_path.h"
+#include "coordinator/server/backup_records/record.h"
 #include "coordinator/server/service/watches/past_events.h"
 
 namespace synod::service {
 namespace {
 
 constexpr std::string_view kReservedRoot = "/zookeeper";
+
+bool IsOfBackupRecords(std::string_view path) { return IsAtOrBelow(path, backup_records::kRootPath); }
 
 // The visitor returns the rule that forbids the operation.
 class SystemZnodeRules {
@@ -37,8 +41,10 @@ class SystemZnodeRules {
                          std::is_same_v<Op, RaiseSequenceOp>) {
       return OfAdministration(op.path);
     } else if constexpr (statemachine::TreeOperation<Op>) {
-      return op.path != kQuotaRoot && IsAtOrBelow(op.path, kQuotaRoot) ? Require(kQuotaRoot, Limit::kQuotas)
-                                                                       : Limit::kNone;
+      if (!op.path.starts_with(kReservedRoot)) return Limit::kNone;
+      if (IsOfBackupRecords(op.path)) return OfBackupRecords(op);
+      const bool quota = GuardsQuotas(policy_) && op.path != kQuotaRoot && IsAtOrBelow(op.path, kQuotaRoot);
+      return quota ? Require(kQuotaRoot, Limit::kQuotas) : Limit::kNone;
     } else {
       return Limit::kNone;
     }
@@ -56,8 +62,31 @@ class SystemZnodeRules {
     return IsQuotaReadDenied(path, caller_, policy_, state_) ? Limit::kPrivateQuota : Limit::kNone;
   }
 
+  // The record of a backup of topics is protected as well as the znodes of its brokers. What is created must stay, and
+  // stay open, or it would keep others from recording.
+  template <typename Op>
+  Limit OfBackupRecords(const Op& op) const {
+    bool allowed = ParentPath(op.path) == backup_records::kRootPath && MayChangeBrokersOf(BaseName(op.path));
+    if constexpr (std::is_same_v<Op, CreateOp>) {
+      allowed = (allowed || (op.path == backup_records::kRootPath && op.data.value_or("").empty())) &&
+                op.mode == statemachine::CreateMode::kPersistent && !op.acl.has_value();
+    }
+    return allowed ? Limit::kNone : Require(backup_records::kRootPath, Limit::kBackupRecords);
+  }
+
+  bool MayChangeBrokersOf(std::string_view record) const {
+    const std::optional<backup_records::Subject> subject = backup_records::SubjectOf(record);
+    if (!subject.has_value() || !subject->topics) return false;
+    AclId id;
+    return state_.tree().GetAcl(access::Caller::Unrestricted(), subject->chroot + "/brokers/ids", &id, nullptr,
+                                nullptr) == tree::Error::kOk &&
+           state_.CallerOf(caller_).Allows(id, access::kCreate);
+  }
+
   // Until adminUsers is set, whoever secures an ensemble restricts "/" as an ordinary client, as in ZooKeeper.
   Limit OfAdministration(std::string_view path) const {
+    if (IsOfBackupRecords(path)) return Require(backup_records::kRootPath, Limit::kBackupRecords);
+    if (!GuardsQuotas(policy_)) return Limit::kNone;
     if (path == "/") return policy_.admin_users.empty() ? Limit::kNone : Require(path, Limit::kSystemAcl);
     if (path == kReservedRoot) return Require(path, Limit::kSystemAcl);
     return IsAtOrBelow(path, kQuotaRoot) ? Require(kQuotaRoot, Limit::kQuotas) : Limit::kNone;
@@ -93,13 +122,21 @@ std::string_view UnlistableQuotaAbove(std::string_view path, const access::Calle
 
 Limit SystemZnodeLimit(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy,
                        const statemachine::StateMachine& state) {
-  return GuardsQuotas(policy) ? std::visit(SystemZnodeRules(caller, policy, state), operation) : Limit::kNone;
+  return std::visit(SystemZnodeRules(caller, policy, state), operation);
 }
 
 bool ReclaimsSystemZnode(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy) {
-  const auto* set = std::get_if<SetAclOp>(&operation);
-  return set != nullptr && (set->path == "/" || set->path == kReservedRoot || IsAtOrBelow(set->path, kQuotaRoot)) &&
-         policy.IsAdministrator(caller);
+  const auto reclaims = []<typename Op>(const Op& op) {
+    if constexpr (std::is_same_v<Op, SetAclOp>) {
+      return op.path == "/" || op.path == kReservedRoot || IsAtOrBelow(op.path, kQuotaRoot) ||
+             IsOfBackupRecords(op.path);
+    } else if constexpr (statemachine::TreeOperation<Op>) {
+      return IsOfBackupRecords(op.path);
+    } else {
+      return false;
+    }
+  };
+  return std::visit(reclaims, operation) && policy.IsAdministrator(caller);
 }
 
 bool IsQuotaOfUnreadable(std::string_view path, const access::Caller& caller, const tree::DataTree& tree) {

@@ -1,5 +1,6 @@
 // Rules for "/" and /zookeeper beyond their ACLs. These znodes are created open, as in ZooKeeper, but a quota can stop
 // the writes of every client, and its znodes show the names and sizes of the subtree that it is for.
+// The records of backups are open too, because no ACL can name all who may write them (P10).
 //
 // The rules are checked on the serving server, by its own configuration, so the results of logged commands stay as they
 // are.
@@ -24,7 +25,8 @@ inline bool GuardsQuotas(const access::Policy& policy) { return policy.enforced(
 Limit SystemZnodeLimit(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy,
                        const statemachine::StateMachine& state);
 
-// Whether the write is an administrator's setAcl of "/", /zookeeper or a quota znode, which no ACL may prevent.
+// Whether the write is an administrator's setAcl of "/", /zookeeper or a quota znode, or any write of
+// theirs to the records of backups. No ACL may prevent these.
 bool ReclaimsSystemZnode(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy);
 
 // Whether `path` is /zookeeper/quota/P, or holds the limits or usage of P, where `caller` may not read P. If P does not

@@ -286,6 +286,9 @@ std::string Explain(Limit limit) {
              "change quotas; use an identity in adminUsers or the server's token";
     case Limit::kPrivateQuota:
       return "reading a quota needs READ on the znode that it is for";
+    case Limit::kBackupRecords:
+      return "the records of backups need an administrator, or ADMIN by name in the ACL of /zookeeper/backups; for a "
+             "backup of topics, the right to write the brokers' znodes under its chroot is enough";
     case Limit::kNone:
       break;
   }

@@ -32,11 +32,13 @@ enum class Limit : uint8_t {
   kKeeperVersion,
   kSystemAcl,
   kQuotas,
-  kPrivateQuota
+  kPrivateQuota,
+  kBackupRecords
 };
 // Of a write that is refused because of the limit.
 inline tree::Error ErrorOfLimit(Limit limit) {
-  const bool denial = limit == Limit::kSystemAcl || limit == Limit::kQuotas || limit == Limit::kPrivateQuota;
+  const bool denial = limit == Limit::kSystemAcl || limit == Limit::kQuotas || limit == Limit::kPrivateQuota ||
+                      limit == Limit::kBackupRecords;
   return denial ? tree::Error::kNoAuth : tree::Error::kTooLarge;
 }
 // The explanation; empty for kNone.

@@ -21,6 +21,7 @@
 #include "coordinator/server/frontdoor/commands/commands.h"
 #include "coordinator/server/frontdoor/commands/monitor.h"
 #include "coordinator/server/service/admin/audit_records.h"
+#include "coordinator/server/service/admin/inspection.h"
 #include "coordinator/server/service/credentials.h"
 
 namespace synod::frontdoor {
@@ -196,7 +197,9 @@ class AdminPages {
                       context->clock->Monotonic(),
                       context->service->tenants().Usage(),
                       context->service->tenants().total_hits(),
-                      context->service->SharedResources()};
+                      context->service->SharedResources(),
+                      context->service->inspection().Backups(),
+                      context->clock->WallMillis()};
     });
     if (!found) return http::ErrorResponse(503, http::kLoopNotResponding);
     {

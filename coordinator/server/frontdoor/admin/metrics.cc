@@ -192,6 +192,21 @@ void BackupNames(const BackupMetrics& backups, PrometheusText* out) {
       .Add(static_cast<double>(backups.archived_ms) / 1000);
 }
 
+// P10. A server that is not ready may have old records, and reports none.
+void RecordedBackupNames(const Measured& measured, PrometheusText* out) {
+  using backup_records::Record;
+  if (!measured.status.ready) return;
+  const auto add = [&](auto value) {
+    for (const auto& [name, subject, record] : measured.recorded.backups)
+      out->Add(value(record), {{"id", Printable(name)}, {"kind", subject.kind()}, {"store", record.store}});
+  };
+  out->Gauge("synod_continuous_backup_timestamp_seconds", "Time up to which the store has everything; 0 if none");
+  add([](const Record& record) { return static_cast<double>(record.stored_ms == 0 ? 0 : record.SinceMs()) / 1000; });
+  out->Gauge("synod_continuous_backup_overdue", "1 if the backup has not succeeded for too long");
+  add([&](const Record& record) { return record.IsOverdue(measured.wall_ms) ? 1.0 : 0.0; });
+  if (measured.recorded.unread > 0) out->Add(1, {{"id", "unchecked"}, {"kind", "unknown"}, {"store", "unknown"}});
+}
+
 }  // namespace
 
 void SetRecentQuantiles(const LatencyStats& reads, const LatencyStats& writes, std::vector<commands::Figure>* figures) {
@@ -217,6 +232,7 @@ std::string MetricsText(const Measured& measured, const AdminProcess& process) {
   TenantNames(measured, &out);
   SharedResourceNames(measured.resources, &out);
   BackupNames(process.backups, &out);
+  RecordedBackupNames(measured, &out);
   out.Counter("synod_audit_lines_total", "Lines written to the audit log").Add(process.audit.written);
   out.Counter("synod_audit_dropped_lines_total", "Audit lines that were lost").Add(process.audit.dropped);
   out.Gauge("synod_disk_free_bytes", "Free space of dataDir or dataLogDir, whichever is less")

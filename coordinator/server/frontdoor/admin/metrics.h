@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "coordinator/server/backup_records/verdict.h"
 #include "coordinator/server/frontdoor/admin/http_server.h"
 #include "coordinator/server/frontdoor/commands/connection_facts.h"
 #include "coordinator/server/frontdoor/commands/monitor.h"
@@ -22,6 +23,8 @@ struct Measured {
   std::vector<service::TenantUsage> tenants = {};
   access::PerResource<uint64_t> limit_hits = {};
   std::vector<service::ResourceStatus> resources = {};
+  backup_records::RecordedBackups recorded = {};
+  int64_t wall_ms = 0;
 };
 
 // Keeps count and sum of the summaries readlatency and updatelatency, whose quantiles become those of what is recent.

@@ -14,6 +14,7 @@
 #include "coordinator/access/acl.h"
 #include "coordinator/base/ids.h"
 #include "coordinator/raft/node/node.h"
+#include "coordinator/server/backup_records/verdict.h"
 #include "coordinator/state/tree/error.h"
 #include "coordinator/state/watches/watch_table.h"
 
@@ -186,6 +187,8 @@ class Inspection {
   virtual bool MaySee(const access::IdentitySet& who, std::string_view path) const = 0;
   // Whether the caller has READ on the znode, or it does not exist.
   virtual bool MayRead(const access::IdentitySet& who, std::string_view path) const = 0;
+  // Whatever their ACLs are.
+  virtual backup_records::RecordedBackups Backups() const = 0;
   // The scans below run in slices, one per turn of the loop. They return false, and never call `done`, if too many
   // scans are running or the service has stopped. Service::Stop ends a scan with what it has found.
   [[nodiscard]] virtual bool LargestSubtrees(access::IdentitySet who, std::string path, SubtreeOrder order,

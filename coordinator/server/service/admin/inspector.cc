@@ -118,4 +118,27 @@ bool Inspector::MayRead(const access::IdentitySet& who, std::string_view path) c
   return deps_.state.tree().Exists(deps_.state.CallerOf(who), path, nullptr) != tree::Error::kNoAuth;
 }
 
+backup_records::RecordedBackups Inspector::Backups() const {
+  backup_records::RecordedBackups recorded;
+  if (!deps_.state.loaded()) return recorded;
+  const tree::PageArgs page{.path = backup_records::kRootPath,
+                            .limit = backup_records::kRecordsMax,
+                            .bytes_max = SIZE_MAX,
+                            .with_stat = true,
+                            .with_data = true};
+  std::vector<tree::PageEntry> entries;
+  bool more = false;
+  tree::Stat root;
+  if (deps_.state.tree().ListPage(access::Caller::Unrestricted(), page, &entries, &more, &root) != tree::Error::kOk)
+    return recorded;
+  recorded.unread = static_cast<uint64_t>(root.num_children) - entries.size();
+  for (const tree::PageEntry& entry : entries) {
+    const std::optional<backup_records::Subject> subject = backup_records::SubjectOf(entry.name);
+    if (!subject.has_value()) continue;
+    recorded.backups.push_back({std::string(entry.name), *subject,
+                                backup_records::Record::Decode(entry.data.value_or(""), entry.stat->mtime_ms)});
+  }
+  return recorded;
+}
+
 }  // namespace synod::service
