@@ -1,7 +1,6 @@
 #include "broker/tools/backup/catalog.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
@@ -12,6 +11,7 @@ namespace synod::topic_backup {
 namespace {
 
 constexpr size_t kUsualFooterBytes = 4096;
+constexpr absl::Duration kKeepByDefault = absl::Hours(14 * 24);
 
 template <typename Value>
 absl::StatusOr<Value> Located(const ObjectStore& store, const std::string& name, absl::StatusOr<Value> decoded) {
@@ -27,45 +27,17 @@ absl::StatusOr<std::string> GetNeeded(ObjectStore* store, const std::string& nam
   return bytes;
 }
 
-// A point names only chunks that its writer's previous point named, or that the writer has stored since. So the first
-// remaining point of each writer tells which chunks may be in use, and the others need not be read.
-class ChunksInUse {
- public:
-  explicit ChunksInUse(int64_t oldest_ms) : oldest_ms_(oldest_ms) {}
-
-  bool Knows(const std::string& writer) const { return next_series_.contains(writer); }
-
-  void AddFirstPoint(const Point& point) {
-    next_series_[point.name.writer] = point.next_series;
-    for (const auto* copies : {&point.topics, &point.unfinished}) {
-      for (const auto& [name, copy] : *copies) {
-        for (const Span& span : copy.spans) {
-          uint64_t& first = firsts_.try_emplace({span.writer, span.series}, span.first).first->second;
-          first = std::min(first, span.first);
-        }
-      }
-    }
-  }
-
-  bool Has(const Span& chunk) const {
-    const auto named = firsts_.find({chunk.writer, chunk.series});
-    if (named != firsts_.end() && chunk.first >= named->second) return true;
-    // A writer without a point may be about to store its first.
-    return Knows(chunk.writer) ? chunk.series >= next_series_.at(chunk.writer)
-                               : StartOfWriter(chunk.writer) >= oldest_ms_;
-  }
-
- private:
-  const int64_t oldest_ms_;
-  std::map<std::string, uint64_t> next_series_;
-  std::map<std::pair<std::string, uint64_t>, uint64_t> firsts_;
-};
-
 }  // namespace
 
-absl::StatusOr<std::vector<PointName>> ListPoints(ObjectStore* store) {
+absl::Duration KeepOf(const Point& point) {
+  const absl::Duration stored = absl::Milliseconds(point.keep_ms);
+  return stored >= kKeepMin ? stored : kKeepByDefault;
+}
+
+absl::StatusOr<std::vector<PointName>> ListPoints(ObjectStore* store, int64_t from_ms) {
   std::vector<PointName> points;
-  SYNOD_RETURN_IF_ERROR(store->List(kPointFolder, [&points](const std::string& name) {
+  const std::string after = from_ms > 0 ? PointName{from_ms, ""}.ToString() : "";
+  SYNOD_RETURN_IF_ERROR(store->ListAfter(kPointFolder, after, [&points](const std::string& name) {
     const std::optional<PointName> point = ParsePointName(name);
     if (point.has_value() && point->ToString() == name) points.push_back(*point);
     return absl::OkStatus();
@@ -91,29 +63,23 @@ absl::StatusOr<std::vector<Piece>> ReadChunk(ObjectStore* store, const std::stri
   return Located(*store, name, DecodeChunk(name, tail, /*whole=*/false));
 }
 
-absl::Status Prune(ObjectStore* store, int64_t oldest_ms, absl::FunctionRef<bool()> stop) {
-  const auto remove = [&](const std::string& name) {
-    SYNOD_RETURN_IF_ERROR(store->Delete(name));
-    return stop() ? absl::CancelledError("pruning is not finished") : absl::OkStatus();
-  };
-  SYNOD_ASSIGN_OR_RETURN(std::vector<PointName> points, ListPoints(store));
-  const auto later = std::ranges::upper_bound(points, oldest_ms, {}, &PointName::time_ms);
-  if (later != points.begin()) points.erase(points.begin(), later - 1);
-  if (points.empty()) return absl::OkStatus();
-  SYNOD_RETURN_IF_ERROR(store->List(kPointFolder, [&](const std::string& name) {
-    const std::optional<PointName> point = ParsePointName(name);
-    return point && point->time_ms <= oldest_ms && *point < points.front() ? remove(name) : absl::OkStatus();
-  }));
-  ChunksInUse in_use(oldest_ms);
-  for (const PointName& name : points) {
-    if (in_use.Knows(name.writer)) continue;
-    SYNOD_ASSIGN_OR_RETURN(const Point point, ReadPoint(store, name));
-    in_use.AddFirstPoint(point);
+absl::StatusOr<size_t> RedatePoints(ObjectStore* store, int64_t now_ms) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<PointName> points, ListPoints(store));
+  const auto first = std::ranges::upper_bound(points, now_ms, {}, &PointName::time_ms);
+  int64_t previous_ms = first == points.begin() ? 0 : first[-1].time_ms;
+  // One at a time, so that the points stay in their order if this is interrupted.
+  for (auto name = first; name != points.end(); ++name) {
+    absl::StatusOr<Point> point = ReadPoint(store, *name);
+    if (point.ok()) {
+      previous_ms = std::max(now_ms - (points.back().time_ms - name->time_ms), previous_ms + 1);
+      point->Redate(previous_ms);
+      SYNOD_RETURN_IF_ERROR(store->Put(point->name.ToString(), EncodePoint(*point)));
+    } else if (!absl::IsDataLoss(point.status())) {
+      return point.status();
+    }
+    if (!point.ok() || point->name != *name) SYNOD_RETURN_IF_ERROR(store->Delete(name->ToString()));
   }
-  return store->List(kChunkFolder, [&](const std::string& name) {
-    const std::optional<Span> chunk = ParseChunkName(name);
-    return chunk.has_value() && !in_use.Has(*chunk) ? remove(name) : absl::OkStatus();
-  });
+  return static_cast<size_t>(points.end() - first);
 }
 
 }  // namespace synod::topic_backup

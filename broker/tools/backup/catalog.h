@@ -1,4 +1,4 @@
-// Finds, reads and prunes the objects of a topic backup. Errors name the object (P6).
+// Finds and reads the objects of a topic backup. Errors name the object (P6).
 #pragma once
 
 #include <cstdint>
@@ -20,15 +20,18 @@ inline constexpr absl::Duration kWriterIdleMax = absl::Hours(1);
 // Twice that, so the point from which a writer continues outlasts it, even if clocks differ (P4).
 inline constexpr absl::Duration kKeepMin = absl::Hours(2);
 
-// Oldest first.
-absl::StatusOr<std::vector<PointName>> ListPoints(ObjectStore* store);
+// How far back the writer of that point was told to keep points, or the default.
+absl::Duration KeepOf(const Point& point);
+
+// Those from that time on, oldest first.
+absl::StatusOr<std::vector<PointName>> ListPoints(ObjectStore* store, int64_t from_ms = 0);
 // These return DataLoss for an object that is damaged or missing.
 absl::StatusOr<Point> ReadPoint(ObjectStore* store, const PointName& name);
 // `bytes` gets the object, which begins with the batches of the pieces. If it is null, only the footer is read.
 absl::StatusOr<std::vector<Piece>> ReadChunk(ObjectStore* store, const std::string& name, std::string* bytes);
 
-// Deletes the points that no restore to `oldest_ms` or later needs, and then the chunks that only those named (P4).
-// Cancelled: `stop` has returned true; call it again. REQUIRES: `oldest_ms` is at least kKeepMin ago.
-absl::Status Prune(ObjectStore* store, int64_t oldest_ms, absl::FunctionRef<bool()> stop);
+// Renames the points that a wrong clock has dated after `now_ms`. The newest gets that time, and the others keep their
+// distance from it, so none is dated before it was stored (P8). A damaged one is deleted. Returns their number.
+absl::StatusOr<size_t> RedatePoints(ObjectStore* store, int64_t now_ms);
 
 }  // namespace synod::topic_backup

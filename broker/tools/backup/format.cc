@@ -239,6 +239,23 @@ bool Point::IsCompleteSince(int64_t time_ms) const {
          std::ranges::all_of(unfinished, [this](const auto& entry) { return topics.contains(entry.first); });
 }
 
+void Point::Redate(int64_t time_ms) {
+  const int64_t shift_ms = name.time_ms - time_ms;
+  const auto move = [&](int64_t* old_ms) {
+    *old_ms = *old_ms > time_ms ? std::min(*old_ms - shift_ms, time_ms) : *old_ms;
+  };
+  name.time_ms = time_ms;
+  for (auto* copies : {&topics, &unfinished}) {
+    for (auto& [topic, copy] : *copies) {
+      move(&copy.began_ms);
+      move(&copy.sampled_ms);
+    }
+  }
+  if (!history.has_value()) return;
+  move(&history->seen_ms);
+  history->recorded_ms = 0;
+}
+
 std::string EncodePoint(const Point& point) {
   ByteWriter out;
   out.Blob(point.cluster_id);
@@ -253,12 +270,12 @@ std::string EncodePoint(const Point& point) {
   }
   std::string object;
   snappy::Compress(out.bytes().data(), out.size(), &object);
-  AppendFooter(point.name.ToString(), "", &object);
+  AppendFooter(point.name.ToString(), point.history.has_value() ? point.history->Encode() : "", &object);
   return object;
 }
 
 absl::StatusOr<Point> DecodePoint(const PointName& name, std::string_view bytes) {
-  SYNOD_RETURN_IF_ERROR(TakeFooter(name.ToString(), /*whole=*/true, &bytes).status());
+  SYNOD_ASSIGN_OR_RETURN(const std::string_view content, TakeFooter(name.ToString(), /*whole=*/true, &bytes));
   size_t size = 0;
   std::string plain;
   if (!snappy::GetUncompressedLength(bytes.data(), bytes.size(), &size) || size > kPointBytesMax ||
@@ -274,6 +291,8 @@ absl::StatusOr<Point> DecodePoint(const PointName& name, std::string_view bytes)
     });
   }
   SYNOD_RETURN_IF_ERROR(in.Finish("its list of topics"));
+  if (content.empty()) return point;
+  SYNOD_ASSIGN_OR_RETURN(point.history, stores::History::Decode(content));
   return point;
 }
 

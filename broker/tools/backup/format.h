@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "broker/model/ids.h"
 #include "broker/model/record_batch.h"
+#include "coordinator/cli/stores/history.h"
 
 namespace synod::topic_backup {
 
@@ -99,11 +100,14 @@ struct Point {
   int64_t keep_ms = 0;                          // how far back its writer was told to keep points
   std::map<std::string, TopicCopy> topics;      // these can be restored
   std::map<std::string, TopicCopy> unfinished;  // how far the next copy of a topic has come
+  std::optional<stores::History> history = {};  // unless no writer has known its ensemble
 
   // Since when the topic that is furthest behind has not been complete; the point's time if there is none.
   int64_t OldestMs() const;
   // Whether every topic can be restored to that time or a later one.
   bool IsCompleteSince(int64_t time_ms) const;
+  // Moves it to an earlier time, with the times in it that would lie after that.
+  void Redate(int64_t time_ms);
 };
 
 std::string EncodePoint(const Point& point);

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -12,6 +13,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "broker/tools/backup/format.h"
+#include "coordinator/cli/stores/agreed_time.h"
 
 namespace synod::topic_backup {
 
@@ -37,6 +39,18 @@ struct Sample {
   absl::Status group_problem;        // why others may be missing
 };
 
+struct Identity {
+  std::optional<stores::History> history;    // nullopt: no coordinator of this cluster has answered
+  std::vector<stores::ClockReading> clocks;  // at the start of the call; this host's is the first
+};
+
+// Offsets that were deleted before they were copied.
+struct Gap {
+  broker::TopicPartition partition;
+  broker::TopicId id;
+  int64_t from = 0, end = 0;
+};
+
 // Every call blocks, and concerns only the selected topics.
 class Source {
  public:
@@ -48,14 +62,19 @@ class Source {
   using Take = absl::FunctionRef<void(size_t wish, const absl::StatusOr<std::string_view>& records)>;
 
   virtual ~Source() = default;
-  // Reads the groups' offsets before the ends, so that a restored group skips nothing (P3). It asks for `groups` even
-  // if no broker lists them.
-  virtual absl::StatusOr<Sample> TakeSample(const std::set<std::string>& groups) = 0;
-  virtual absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds() = 0;
+  virtual Identity Identify() = 0;
+  // Reads the groups' offsets before the ends, so that a restored group skips nothing (P3). It asks for `topics` and
+  // `groups` even if no broker lists them. Such a topic has a problem, unless the cluster says that it does not exist.
+  virtual absl::StatusOr<Sample> TakeSample(const std::set<std::string>& topics,
+                                            const std::set<std::string>& groups) = 0;
+  // Likewise. The id of a topic that the cluster hides is empty.
+  virtual absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds(const std::set<std::string>& topics) = 0;
   // Where that leader epoch ends; -1: the leader does not know.
   virtual absl::StatusOr<int64_t> EndOfEpoch(const broker::TopicPartition& partition, broker::LeaderEpoch epoch) = 0;
   // Asks the leaders of the last sample, as a read_uncommitted consumer. Returns whether it had to wait for a quota.
   virtual bool Fetch(std::span<const Wish> wishes, Take take) = 0;
+  // For the cluster's list of losses. It may be told of the same gaps again.
+  virtual void ReportGaps(const std::vector<Gap>& gaps) = 0;
 };
 
 }  // namespace synod::topic_backup

@@ -46,12 +46,13 @@ std::string TopicRun::WhyReplace(const SampledTopic& sampled, int64_t now_ms, ab
   return wasteful && copy_.bytes > kWasteBytesMin ? "its backup may hold mostly deleted or replaced records" : "";
 }
 
-int64_t TopicRun::Begin(const SampledTopic& sampled, int64_t sampled_ms) {
+std::vector<Gap> TopicRun::Begin(const std::string& topic, const SampledTopic& sampled, int64_t sampled_ms,
+                                 const TopicCopy* restorable) {
   goal_ms_ = sampled_ms;
   tombstone_ms_ = TombstoneMillis(sampled.settings);
   copy_.partitions.resize(sampled.partitions.size());
   goals_.resize(sampled.partitions.size());
-  int64_t missed = 0;
+  std::vector<Gap> gaps;
   for (size_t i = 0; i < goals_.size(); ++i) {
     Goal& goal = goals_[i];
     PartitionCopy& partition = copy_.partitions[i];
@@ -60,13 +61,18 @@ int64_t TopicRun::Begin(const SampledTopic& sampled, int64_t sampled_ms) {
     // Without ids, only the last batch tells a topic from an earlier one of its name.
     if (sampled.id.empty()) goal.verified_in = broker::kNoEpoch;
     if (goal.sampled.end < 0) continue;
-    if (copy_.first_bytes >= 0) missed += std::max<int64_t>(goal.sampled.start - partition.end, 0);
+    // A new full copy begins at offset 0, but the one that it replaces has what lies before its own end.
+    const bool replaces = copy_.first_bytes < 0 && restorable != nullptr && i < restorable->partitions.size();
+    const int64_t copied = std::max(partition.end, replaces ? restorable->partitions[i].end : 0);
+    if ((copy_.first_bytes >= 0 || restorable != nullptr) && goal.sampled.start > copied) {
+      gaps.push_back({{topic, static_cast<int32_t>(i)}, copy_.id, copied, goal.sampled.start});
+      copy_.missed += goal.sampled.start - copied;
+    }
     partition.start = std::max(partition.start, goal.sampled.start);
     if (partition.start >= partition.end) partition = {partition.start, partition.start};
     if (!partition.last.has_value()) goal.verified_in = goal.sampled.epoch;
   }
-  copy_.missed += missed;
-  return missed;
+  return gaps;
 }
 
 bool TopicRun::Has(int32_t partition) const {
@@ -155,15 +161,12 @@ absl::Status TopicRun::Append(int32_t partition, std::string_view batches) {
   return absl::OkStatus();
 }
 
-absl::Status TopicRun::Flush(ObjectStore* store, const std::string& writer, uint64_t* next_series) {
-  if (pieces_.empty()) return absl::OkStatus();
+NewChunk TopicRun::TakeChunk(const std::string& writer, uint64_t* next_series) {
   if (copy_.spans.empty() || copy_.spans.back().writer != writer) copy_.spans.push_back({writer, (*next_series)++});
   Span& span = copy_.spans.back();
-  const std::string name = span.ChunkName(span.end++);
-  std::string chunk;
-  chunk.swap(buffer_);
-  FinishChunk(name, std::exchange(pieces_, {}), &chunk);
-  return store->Put(name, chunk);
+  NewChunk chunk{span.ChunkName(span.end++), std::exchange(pieces_, {})};
+  chunk.batches.swap(buffer_);
+  return chunk;
 }
 
 void TopicRun::Complete(const SampledTopic& sampled, const std::set<std::string>& groups) {

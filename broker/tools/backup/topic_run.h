@@ -16,6 +16,12 @@
 
 namespace synod::topic_backup {
 
+struct NewChunk {
+  std::string name;
+  std::vector<Piece> pieces;
+  std::string batches;
+};
+
 // Invariants: the chunks of copy().spans and the buffer hold each partition's batches from its start to its end, and
 // copy() counts their bytes and offsets. No partition goes beyond the sample (P2). Once the copy has been complete, no
 // group offset exceeds its partition's end (P3).
@@ -30,8 +36,10 @@ class TopicRun {
   std::string WhyReplace(const SampledTopic& sampled, int64_t now_ms, absl::Duration keep) const;
 
   // ---- one round ----
-  // Follows the sample's start offsets. Returns how many offsets were deleted before they were copied.
-  int64_t Begin(const SampledTopic& sampled, int64_t sampled_ms);
+  // Follows the sample's start offsets. Returns the offsets that were deleted before they were copied. `restorable` is
+  // the topic's last complete copy, if it has one.
+  std::vector<Gap> Begin(const std::string& topic, const SampledTopic& sampled, int64_t sampled_ms,
+                         const TopicCopy* restorable);
   // Whether it has the partition as far as the sample, and knows that the leader's log continues it.
   bool Has(int32_t partition) const;
   int64_t MissingOffsets() const;
@@ -39,11 +47,12 @@ class TopicRun {
   absl::StatusOr<int64_t> NextOffset(const broker::TopicPartition& name, Source* source);
   // Returns whether the records have brought it any further.
   absl::StatusOr<bool> Take(int32_t partition, std::string_view records, int64_t now_ms);
-  // Stores the buffer as the next chunk of a series of `writer`, which counts its series in `next_series`.
-  absl::Status Flush(ObjectStore* store, const std::string& writer, uint64_t* next_series);
+  // Makes the buffer the next chunk of a series of `writer`, which counts its series in `next_series`. The caller must
+  // store it. REQUIRES: the buffer is not empty.
+  NewChunk TakeChunk(const std::string& writer, uint64_t* next_series);
   // Makes copy() that of the sample. REQUIRES: it Has all partitions, and the buffer is empty.
   void Complete(const SampledTopic& sampled, const std::set<std::string>& groups);
-  // Forgets its first chunks while they hold only deleted records.
+  // Forgets its first chunks while they hold only deleted records. Several runs may do this at once.
   absl::Status DropExpired(ObjectStore* store);
 
   // For tests. It does not read the store.

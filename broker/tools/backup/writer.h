@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/tools/backup/catalog.h"
+#include "broker/tools/backup/chunk_uploads.h"
 #include "broker/tools/backup/source.h"
 #include "broker/tools/backup/topic_run.h"
 #include "coordinator/base/clock.h"
@@ -30,8 +32,10 @@ class Writer {
   struct Options {
     std::optional<absl::Duration> keep = std::nullopt;  // by default, that of the newest point
     bool full = false;                                  // copy every topic again
+    bool take_over = false;                             // store the first point even if another history wrote last (P7)
+    bool trust_clock = false;                           // ask no clock but this host's (P8)
     size_t chunk_bytes = 16 << 20;
-    size_t buffer_bytes = 64 << 20;  // of all topics together
+    size_t buffer_bytes = 64 << 20;  // of all topics together, with the chunks that are being stored
     // Called between fetches with the offsets that the round has copied, and those that it set out to. An error ends
     // it.
     std::function<absl::Status(int64_t done, int64_t total)> progress = nullptr;
@@ -40,6 +44,7 @@ class Writer {
     int64_t bytes = 0;
     bool timed_out = false;             // there is more to copy
     std::vector<std::string> problems;  // why a topic or group has kept its earlier entry
+    bool groups_behind = false;         // one of them concerns the groups' offsets
     std::vector<std::string> notes;
   };
 
@@ -53,6 +58,8 @@ class Writer {
   const Point& point() const { return point_; }
   // How far back Prune must keep points. nullopt: the store is not known to be this cluster's.
   std::optional<absl::Duration> keep() const { return keep_; }
+  // As the last Round has found it, and moved on since.
+  stores::AgreedTime time() const;
   // For tests, between two rounds or two fetches.
   void CheckInvariants() const;
 
@@ -63,14 +70,23 @@ class Writer {
     TopicRun* run = nullptr;
   };
 
-  absl::Status Resume(Result* result);
+  // Finds out where the store stands, and what time it is. Returns the points that others have stored meanwhile.
+  absl::StatusOr<std::vector<PointName>> Orient(Result* result);
+  absl::Status Resume(const std::vector<PointName>& points, Result* result);
   bool IsIdleTooLong() const;
+  // FailedPrecondition unless this cluster may continue point_, and the writers of those points are of its history.
+  absl::Status CheckOwner(const std::vector<PointName>& others, const Sample& sample, Result* result);
+  absl::Status CheckWriters(const std::vector<PointName>& others, const Sample& sample);
+  absl::Status RepairDates(Result* result);
+  absl::Status Copy(const Sample& sample, int64_t sampled_ms, absl::Duration limit, Result* result);
   std::deque<Task> Plan(const Sample& sample, int64_t sampled_ms, Result* result);
   // One fetch for the first tasks. It removes those that have ended.
   absl::Status Step(std::deque<Task>* tasks, Result* result);
   absl::Status Flush(TopicRun* run);
   absl::Status FlushWhatIsFull(TopicRun* run);
+  absl::Status CompleteRuns(const Sample& sample);
   absl::Status StorePoint(const Sample& sample);
+  std::set<std::string> KnownTopics() const;
 
   Source& source_;
   ObjectStore* const store_;
@@ -79,8 +95,16 @@ class Writer {
   Options options_;
   std::optional<absl::Duration> keep_;
   std::string name_;
-  int64_t active_ms_ = 0;  // when it resumed, or last stored a point
+  // When it resumed, or last stored a point. Only the first of these clocks runs while the machine is suspended.
+  int64_t active_ms_ = 0;
+  absl::Duration active_;
+  stores::AgreedTime time_;
+  absl::Duration time_read_;
+  std::optional<stores::History> history_;  // in this round
+  std::set<std::string> peers_;             // other writers of the same history
+  int64_t newest_ms_ = 0;                   // of all points in the store
   Point point_;
+  std::optional<ChunkUploads> uploads_;  // during Copy
   std::map<std::string, TopicRun> runs_;
   size_t buffered_bytes_ = 0;
   bool intact_ = false;  // all that it believes to be stored is stored

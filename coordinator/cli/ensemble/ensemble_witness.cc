@@ -1,10 +1,26 @@
 #include "coordinator/cli/ensemble/ensemble_witness.h"
 
+#include <unistd.h>
+
+#include <string>
+#include <string_view>
+
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "coordinator/state/statemachine/clock_floor.h"
 
 namespace synod::cli {
+namespace {
+
+bool IsThisHost(const std::string& address) {
+  char own[256] = {};
+  gethostname(own, sizeof own - 1);
+  const auto label = [](std::string_view name) { return name.substr(0, name.find_first_of(".:")); };
+  return address.starts_with("127.") || address.starts_with("[::1]") || label(address) == "localhost" ||
+         label(address) == label(own);
+}
+
+}  // namespace
 
 Testimony AskWitnesses(client::EnsembleClient* ensemble, const stores::ObjectStore& store) {
   // The clocks are read for the moment before the call, because a server that is down delays only its end.
@@ -21,7 +37,10 @@ Testimony AskWitnesses(client::EnsembleClient* ensemble, const stores::ObjectSto
       continue;
     }
     const v1::StatusReply& reply = *replies[i];
-    if (reply.time_ms() != 0) testimony.clocks.push_back({server, reply.time_ms()});
+    // A coordinator on this host cannot confirm the host's clock, because it reads the same one.
+    const bool echoes = IsThisHost(ensemble->addresses()[i]) &&
+                        absl::AbsDuration(absl::FromUnixMillis(reply.time_ms()) - asked) < stores::kClockTolerance;
+    if (reply.time_ms() != 0 && !echoes) testimony.clocks.push_back({server, reply.time_ms()});
     if (!reply.ready() || testimony.history.ok()) continue;
     const int64_t floor = reply.history_floor();
     testimony.history = stores::History{

@@ -21,7 +21,8 @@ AgreedTime AgreeOnTime(const std::vector<ClockReading>& readings, int64_t newest
         readings, [&one](const ClockReading& other) { return Agree(one.time_ms, other.time_ms); });
     return agreeing >= 2 && 2 * agreeing > std::ssize(readings);
   };
-  const auto doubt = [newest_ms](const ClockReading& one) {
+  const auto doubt = [&](const ClockReading& one) {
+    if (newest_ms == 0) return std::pair(&one != &readings.back(), one.time_ms);
     const bool behind = one.time_ms < newest_ms && !Agree(one.time_ms, newest_ms);
     return std::pair(behind, behind ? -one.time_ms : one.time_ms);
   };

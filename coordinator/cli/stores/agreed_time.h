@@ -24,7 +24,7 @@ struct AgreedTime {
 };
 
 // `readings` are of one moment, and this host's is the first. Without a majority, the earliest clock counts that is not
-// behind `newest_ms`, the newest time in the store; if all are, the latest.
+// behind `newest_ms`, the newest time in the store; if all are, the latest. For an empty store (0) it is the last one.
 AgreedTime AgreeOnTime(const std::vector<ClockReading>& readings, int64_t newest_ms);
 
 // The time before which pruning may delete. `times_ms` are those of what the store has, oldest first. Unless `now` is

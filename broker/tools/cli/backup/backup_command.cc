@@ -1,15 +1,20 @@
 // topic backup: repeats the writer's rounds, prunes, and reports.
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "broker/cluster/link_rules.h"
 #include "broker/tools/backup/writer.h"
 #include "broker/tools/cli/backup/cluster_source.h"
 #include "broker/tools/cli/backup/inspect.h"
+#include "broker/tools/cli/backup/prune_report.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/long_commands.h"
@@ -29,13 +34,15 @@ using topic_backup::Writer;
 constexpr absl::Duration kBackupRoundMax = absl::Minutes(10);
 constexpr absl::Duration kBackupRetryMin = absl::Milliseconds(500);
 constexpr int kPrunesPerKeep = 24;
+// Each turn of pruning begins by listing the points, and needs time beyond that.
+constexpr absl::Duration kPruneTurnMin = absl::Seconds(10);
 constexpr size_t kProblemsShown = 5;
 
-struct TopicBackupOptions : StoreOptions {
-  broker::cluster::Link selection{.topics = ".*"};
+struct TopicBackupOptions : StoreOptions, PruneOptions {
+  broker::cluster::Link selection{.topics = ".*"}, exclusion;
+  bool take_over = false, prune = false;
   bool follow = false, full = false, list = false, verify = false;
   absl::Duration every = absl::Seconds(60);
-  std::optional<absl::Duration> keep;
   std::string metrics_file;
 };
 
@@ -47,30 +54,41 @@ class TopicBackup {
         o_(options),
         store_(store),
         interrupts_(*interrupts),
-        source_(brokers, broker::cluster::LinkSelection(o_.selection)),
+        ensemble_(
+            env, brokers, store, o_.location, o_.every,
+            o_.servers_given || (env->settings.brokers.empty() && brokers->security()->bootstrap_servers.empty())),
+        source_(brokers, &ensemble_, std::bind_front(&TopicBackup::Selects, this)),
         writer_(&source_, store, &clock_, SystemRandom(),
-                {.keep = o_.keep, .full = o_.full, .progress = std::bind_front(&TopicBackup::OnProgress, this)}) {}
+                {.keep = o_.keep,
+                 .full = o_.full,
+                 .take_over = o_.take_over,
+                 .trust_clock = o_.trust_clock,
+                 .progress = std::bind_front(&TopicBackup::OnProgress, this)}) {}
 
   absl::Status Run() {
-    const int64_t began_ms = clock_.WallMillis();
+    if (o_.follow) ensemble_.RecordStart();
     absl::Duration retry = kBackupRetryMin, troubled_since = absl::InfiniteDuration();
     while (!interrupts_.interrupted()) {
       const absl::Duration start = clock_.Monotonic();
       const absl::StatusOr<Writer::Result> result = writer_.Round(std::min(o_.every, kBackupRoundMax));
       bar_.Wipe();
       if (interrupts_.interrupted()) break;
+      const absl::Status trouble = result.ok() ? Report(*result) : result.status();
+      if (o_.follow) Record(trouble);
       if (!result.ok() && !absl::IsUnavailable(result.status())) {
         PruneIfDue().IgnoreError();  // the store may be full
-        return result.status();
+        if (!o_.follow || !absl::IsResourceExhausted(result.status())) return result.status();
       }
-      const absl::Status trouble = result.ok() ? Report(*result) : result.status();
-      if (result.ok()) SYNOD_RETURN_IF_ERROR(WriteMetrics());
-      if (result.ok() && !o_.follow && trouble.ok() && (IsEmpty() || writer_.point().IsCompleteSince(began_ms)))
+      if (result.ok() && !result->groups_behind) SYNOD_RETURN_IF_ERROR(WriteMetrics());
+      if (result.ok() && HasCopiedEveryTopic() && !o_.follow && trouble.ok())
         return IsEmpty() ? absl::NotFoundError("no topic matches --topics " + o_.selection.topics) : PruneIfDue();
       const bool goes_on = result.ok() && result->timed_out;
       troubled_since =
           trouble.ok() || goes_on ? absl::InfiniteDuration() : std::min(troubled_since, clock_.Monotonic());
-      if (!o_.follow && clock_.Monotonic() - troubled_since >= env_.settings.timeout)
+      // The store has already repeated its request for that long.
+      const absl::Duration troubled =
+          clock_.Monotonic() - (result.ok() ? troubled_since : std::min(troubled_since, start));
+      if (!o_.follow && troubled >= env_.settings.timeout)
         return {trouble.code(), absl::StrCat("the backup is not complete: ", trouble.message())};
       if (!trouble.ok()) env_.Fail({trouble.code(), absl::StrCat(trouble.message(), "; trying again")});
       if (o_.follow && result.ok()) {
@@ -85,6 +103,40 @@ class TopicBackup {
 
  private:
   bool IsEmpty() const { return writer_.point().topics.empty() && writer_.point().unfinished.empty(); }
+  bool Selects(const std::string& topic) const { return selected_.HasTopic(topic) && !excluded_.HasTopic(topic); }
+
+  // Whether each topic of the new point has been complete in some round of this run.
+  bool HasCopiedEveryTopic() {
+    const topic_backup::Point& point = writer_.point();
+    for (const auto& [topic, copy] : point.topics) {
+      if (!point.unfinished.contains(topic)) copied_.insert(topic);
+    }
+    return std::ranges::all_of(point.unfinished, [&](const auto& entry) {
+      return copied_.contains(entry.first) && point.topics.contains(entry.first);
+    });
+  }
+
+  // Nothing is recorded while the first copy of a topic is under way.
+  void Record(const absl::Status& trouble) {
+    if (!trouble.ok()) return ensemble_.Record(trouble);
+    if (IsEmpty() && !hidden_.empty()) return ensemble_.Record(absl::PermissionDeniedError("ACLs hide every topic"));
+    if (IsEmpty()) return ensemble_.Record(writer_.time().now_ms);
+    if (writer_.point().IsCompleteSince(0)) ensemble_.Record(writer_.point().OldestMs());
+  }
+
+  // Each is said once, for as long as it lasts.
+  void WarnOfClocksAndHiddenTopics() {
+    const std::string clocks = writer_.time().warning;
+    if (std::exchange(clock_warning_, clocks) != clocks && !clocks.empty()) Say(env_, "warning", clocks);
+    std::vector<std::string> hidden = ensemble_.HiddenTopics();
+    std::erase_if(hidden, [this](const std::string& topic) {
+      return !Selects(topic) || writer_.point().unfinished.contains(topic);
+    });
+    if (std::exchange(hidden_, hidden) != hidden && !hidden.empty())
+      Say(env_, "warning",
+          "an ACL hides these topics, so they are not backed up: " + SomeNames(hidden) +
+              "; allow Read and DescribeConfigs on them, or use --exclude");
+  }
 
   absl::Status OnProgress(int64_t done, int64_t total) {
     bar_.Retitle("backup, offsets", total);
@@ -99,6 +151,7 @@ class TopicBackup {
   // Returns the round's problems.
   absl::Status Report(const Writer::Result& result) {
     for (const std::string& note : result.notes) Say(env_, "warning", note);
+    WarnOfClocksAndHiddenTopics();
     const topic_backup::Point& point = writer_.point();
     if (IsEmpty()) {
       if (o_.follow) env_.Notice("no topic matches --topics " + o_.selection.topics);
@@ -126,15 +179,17 @@ class TopicBackup {
 
   // A continuous backup prunes a part at a time, between its rounds.
   absl::Status PruneIfDue() {
-    if (!writer_.keep().has_value() || clock_.Monotonic() < next_prune_) return absl::OkStatus();
+    const std::optional<absl::Duration> keep = writer_.keep();
+    if (!keep.has_value() || clock_.Monotonic() < next_prune_) return absl::OkStatus();
     const absl::Duration until =
-        o_.follow ? clock_.Monotonic() + std::min(o_.every, kBackupRoundMax) / 2 : absl::InfiniteDuration();
-    const absl::Status status =
-        topic_backup::Prune(store_, clock_.WallMillis() - absl::ToInt64Milliseconds(*writer_.keep()),
-                            [&] { return interrupts_.interrupted() || clock_.Monotonic() > until; });
+        o_.follow ? clock_.Monotonic() + std::max(std::min(o_.every, kBackupRoundMax) / 2, kPruneTurnMin)
+                  : absl::InfiniteDuration();
+    pruning_.stop = [this, until] { return clock_.Monotonic() > until; };
+    absl::Status status = PruneAndReport(env_, store_, writer_.time(), *keep, &pruning_);
     if (absl::IsCancelled(status)) return absl::OkStatus();
-    next_prune_ = clock_.Monotonic() + *writer_.keep() / kPrunesPerKeep;
-    return {status.code(), absl::StrCat("cannot delete old backups: ", status.message())};
+    pruning_ = {};
+    next_prune_ = clock_.Monotonic() + *keep / kPrunesPerKeep;
+    return status;
   }
 
   absl::Status WriteMetrics() const {
@@ -158,10 +213,16 @@ class TopicBackup {
   stores::ObjectStore* const store_;
   Interrupts& interrupts_;
   SystemClock clock_;
+  const broker::cluster::LinkSelection selected_{o_.selection}, excluded_{o_.exclusion};
+  SourceEnsemble ensemble_;
   ClusterSource source_;
   Writer writer_;
   Progress bar_{env_.ProgressStream(), "backup, offsets", 0};
   absl::Duration next_prune_ = -absl::InfiniteDuration();
+  topic_backup::Pruning pruning_;
+  std::set<std::string> copied_;
+  std::string clock_warning_;
+  std::vector<std::string> hidden_;
 };
 
 int RunTopicBackup(Environment& env, const TopicBackupOptions& o, stores::ObjectStore* store, Interrupts& interrupts) {
@@ -172,11 +233,14 @@ int RunTopicBackup(Environment& env, const TopicBackupOptions& o, stores::Object
     if (o.to_time_ms.has_value()) return env.UsageError("--to-time needs --list or --verify");
     if (o.keep.has_value() && *o.keep < topic_backup::kKeepMin)
       return env.UsageError("--keep " + absl::FormatDuration(*o.keep) + " is less than 2h; give a time such as 14d");
-    if (const absl::Status pattern = broker::cluster::LinkSelection(o.selection).status(); !pattern.ok())
-      return env.UsageError(std::string(pattern.message()));
-    const BrokerAccess access = ConnectToBrokers(env);
-    if (access.brokers == nullptr) return access.code;
-    status = TopicBackup(&env, o, access.brokers.get(), store, &interrupts).Run();
+    for (const broker::cluster::Link& selection : {o.selection, o.exclusion}) {
+      if (const absl::Status pattern = broker::cluster::LinkSelection(selection).status(); !pattern.ok())
+        return env.UsageError(std::string(pattern.message()));
+    }
+    const BrokerAccess access = o.prune ? BrokerAccess() : ConnectToBrokers(env);
+    if (access.code != kExitOk) return access.code;
+    status = o.prune ? PruneTopicBackup(env, o, store)
+                     : TopicBackup(&env, o, access.brokers.get(), store, &interrupts).Run();
   }
   if (status.ok()) return kExitOk;
   return interrupts.interrupted() ? env.Interrupted("run the command again to go on") : env.Fail(status);
@@ -192,6 +256,9 @@ void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run) {
   CLI::Option* topics =
       verb->add_option("--topics", o->selection.topics, "Regular expression for whole topic names; default: all")
           ->type_name("REGEX");
+  CLI::Option* exclude =
+      verb->add_option("--exclude", o->exclusion.topics, "Regular expression for the topics to leave out")
+          ->type_name("REGEX");
   CLI::Option* follow = verb->add_flag("--follow", o->follow, "Go on storing restore points, until interrupted");
   AddTimeOption(verb, "--every", &o->every, "The time between restore points");
   const auto parse_keep = [o](std::string& text) {
@@ -203,19 +270,32 @@ void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run) {
       ->type_name("TIME")
       ->check(CLI::Validator(parse_keep, ""));
   CLI::Option* full = verb->add_flag("--full", o->full, "Copy all records again, not only the new ones");
+  // Not with --follow, because a service would then take the store back at each start.
+  CLI::Option* take_over =
+      verb->add_flag("--take-over", o->take_over, "Continue a store that another cluster has written last")
+          ->excludes(follow);
+  verb->add_flag("--trust-clock", o->trust_clock, "Date and delete points by this host's clock alone");
+  CLI::Option* prune = verb->add_flag("--prune", o->prune, "Only delete what --keep allows; needs no cluster");
+  verb->add_flag("--dry-run", o->dry_run, "With --prune: print what would be deleted")->needs(prune);
   verb->add_option("--metrics-file", o->metrics_file, "Write Prometheus metrics there after each point")
       ->type_name("FILE");
   CLI::Option* list =
       verb->add_flag("--list", o->list, "Print what a restore point holds, and its age; needs no cluster");
   CLI::Option* verify =
       verb->add_flag("--verify", o->verify, "Read and check all of a restore point; needs no cluster")->excludes(list);
-  for (CLI::Option* reading : {list, verify}) reading->excludes(topics)->excludes(follow)->excludes(full);
+  AddListFlags(verb, list, o.get());
+  prune->excludes(list)->excludes(verify);
+  for (CLI::Option* other : {list, verify, prune})
+    other->excludes(topics)->excludes(exclude)->excludes(follow)->excludes(full)->excludes(take_over);
   verb->footer(
       "Examples:\n"
       "  synod topic backup /backups/topics\n"
       "  synod topic backup s3://backups/prod --store-config store.properties --follow\n"
       "  synod topic backup /backups/topics --verify");
-  verb->callback([o, &env, &run] {
+  verb->callback([o, &topic, &env, &run] {
+    const char* const variable = std::getenv("SYNOD_SERVERS");
+    o->servers_given =
+        env.shell || topic.get_parent()->count("--servers") > 0 || (variable != nullptr && *variable != 0);
     run = [o, &env] {
       return o->Run(env, [&](stores::ObjectStore* store, Interrupts& interrupts) {
         return RunTopicBackup(env, *o, store, interrupts);

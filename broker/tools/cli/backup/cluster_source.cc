@@ -1,8 +1,10 @@
 #include "broker/tools/cli/backup/cluster_source.h"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/restoring.h"
 #include "broker/tools/cli/backup/call_all.h"
 #include "broker/tools/cli/kafka_topics.h"
@@ -19,26 +21,48 @@ constexpr int32_t kThrottleMsMax = 10'000;
 
 }  // namespace
 
-absl::StatusOr<std::map<std::string, broker::TopicId>> ClusterSource::TopicIds() {
+absl::StatusOr<kafka::Topics> ClusterSource::FindTopics(const std::set<std::string>& known) {
   SYNOD_RETURN_IF_ERROR(brokers_.Refresh());
-  std::map<std::string, broker::TopicId> ids;
-  for (const auto& [name, topic] : brokers_.metadata().topics) {
-    if (selection_.HasTopic(name)) ids[name] = IdOfTopic(topic);
+  kafka::Topics topics = brokers_.metadata().topics;
+  std::erase_if(topics, [this](const auto& entry) { return !selects_(entry.first); });
+  std::vector<std::string> unlisted;
+  std::ranges::copy_if(known, std::back_inserter(unlisted),
+                       [&](const std::string& name) { return selects_(name) && !topics.contains(name); });
+  if (unlisted.empty()) return topics;
+  // The list of all topics leaves out those that an ACL hides, and may come from a broker that is behind.
+  const auto ask = [&unlisted](kafka::KafkaConnection& to) { return kafka::GetMetadata(to, unlisted); };
+  const int32_t controller = brokers_.metadata().controller;
+  absl::StatusOr<kafka::Metadata> named = brokers_.Ask(controller, ask);
+  if (!named.ok()) named = brokers_.AskAny(ask);
+  SYNOD_RETURN_IF_ERROR(named.status());
+  for (const std::string& name : unlisted) {
+    const auto answer = named->topics.find(name);
+    const int16_t error = answer == named->topics.end() ? 0 : answer->second.error_code;
+    if (error != Code(broker::ErrorCode::kUnknownTopicOrPartition)) topics[name].error_code = error;
   }
+  return topics;
+}
+
+absl::StatusOr<std::map<std::string, broker::TopicId>> ClusterSource::TopicIds(const std::set<std::string>& topics) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Topics found, FindTopics(topics));
+  std::map<std::string, broker::TopicId> ids;
+  for (const auto& [name, topic] : found) ids[name] = IdOfTopic(topic);
   return ids;
 }
 
-absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& groups) {
-  SYNOD_ASSIGN_OR_RETURN(const auto ids, TopicIds());
+absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& topics,
+                                                 const std::set<std::string>& groups) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Topics found, FindTopics(topics));
   Sample sample{.cluster_id = brokers_.metadata().cluster_id};
-  for (const auto& [name, id] : ids) {
+  for (const auto& [name, described] : found) {
     topic_backup::SampledTopic& topic = sample.topics[name];
-    topic.id = id;
-    topic.problem = Describe(name, brokers_.metadata().topics.at(name), &topic);
+    topic.id = IdOfTopic(described);
+    topic.problem = Describe(name, described, &topic);
   }
   for (const auto& [name, topic] : brokers_.metadata().topics) {
-    if (!ids.contains(name)) sample.unselected.insert(name);
+    if (!selects_(name)) sample.unselected.insert(name);
   }
+  std::ranges::copy_if(topics, std::inserter(sample.unselected, sample.unselected.end()), std::not_fn(selects_));
   ReadGroups(groups, &sample);
   ReadOffsets(&sample);
   return sample;
@@ -46,6 +70,9 @@ absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& gr
 
 absl::Status ClusterSource::Describe(const std::string& name, const kafka::Topic& topic,
                                      topic_backup::SampledTopic* sampled) {
+  if (topic.error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed))
+    return absl::PermissionDeniedError(
+        "an ACL hides it, so it keeps its last copy; allow Read and DescribeConfigs on it, or use --exclude");
   if (topic.error_code != 0) return kafka::Refusal("Metadata", topic.error_code);
   if (topic.partitions.empty() || topic.partitions.begin()->first != 0 ||
       topic.partitions.rbegin()->first + 1 != std::ssize(topic.partitions))

@@ -1,36 +1,43 @@
 // Reads a Synod or Apache Kafka cluster for a backup, with the requests of a consumer.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
 
-#include "broker/cluster/link_rules.h"
 #include "broker/tools/backup/source.h"
+#include "broker/tools/cli/backup/source_ensemble.h"
 #include "broker/tools/cli/broker_connections.h"
 
 namespace synod::cli {
 
 class ClusterSource final : public topic_backup::Source {
  public:
-  // `brokers` outlives the object.
-  ClusterSource(BrokerConnections* brokers, broker::cluster::LinkSelection selection)
-      : brokers_(*brokers), selection_(std::move(selection)) {}
+  // The pointers outlive the object.
+  ClusterSource(BrokerConnections* brokers, SourceEnsemble* ensemble, std::function<bool(const std::string&)> selects)
+      : brokers_(*brokers), ensemble_(*ensemble), selects_(std::move(selects)) {}
 
-  absl::StatusOr<topic_backup::Sample> TakeSample(const std::set<std::string>& groups) override;
-  absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds() override;
+  topic_backup::Identity Identify() override { return ensemble_.Identify(); }
+  void ReportGaps(const std::vector<topic_backup::Gap>& gaps) override { ensemble_.ReportGaps(gaps); }
+  absl::StatusOr<topic_backup::Sample> TakeSample(const std::set<std::string>& topics,
+                                                  const std::set<std::string>& groups) override;
+  absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds(const std::set<std::string>& topics) override;
   absl::StatusOr<int64_t> EndOfEpoch(const TopicPartition& partition, broker::LeaderEpoch epoch) override;
   bool Fetch(std::span<const Wish> wishes, Take take) override;
 
  private:
+  // The selected topics that are listed, and those of `known` of which the cluster does not say that they do not exist.
+  absl::StatusOr<kafka::Topics> FindTopics(const std::set<std::string>& known);
   absl::Status Describe(const std::string& name, const kafka::Topic& topic, topic_backup::SampledTopic* sampled);
   void ReadGroups(std::set<std::string> unlisted, topic_backup::Sample* sample);
   absl::Status ReadGroup(int32_t coordinator, const std::string& group, topic_backup::Sample* sample);
   void ReadOffsets(topic_backup::Sample* sample);
 
   BrokerConnections& brokers_;
-  const broker::cluster::LinkSelection selection_;
+  SourceEnsemble& ensemble_;
+  const std::function<bool(const std::string&)> selects_;
 };
 
 }  // namespace synod::cli

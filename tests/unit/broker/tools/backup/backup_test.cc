@@ -4,9 +4,7 @@
 
 #include <memory>
 
-#include "broker/tools/backup/writer.h"
-#include "tests/support/memory_store.h"
-#include "tests/unit/broker/tools/backup/fake_cluster.h"
+#include "tests/unit/broker/tools/backup/backups.h"
 
 namespace synod::topic_backup {
 namespace {
@@ -14,108 +12,6 @@ namespace {
 using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-constexpr absl::Duration kTestKeep = absl::Hours(3);
-
-absl::Status GoOn(uint64_t) { return absl::OkStatus(); }
-
-absl::StatusOr<FakeLogs> RestoreInto(ObjectStore* store, const TopicCopy& copy, FakeLogs* logs) {
-  logs->resize(copy.partitions.size());
-  const auto target = [logs](const std::vector<Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
-    return ApplyAppends(appends, logs);
-  };
-  SYNOD_RETURN_IF_ERROR(Restore(store, copy, target, &GoOn));
-  return *logs;
-}
-
-// It checks every point after every change of the store, and the writer's invariants before every fetch and after every
-// round.
-class Backups {
- public:
-  Backups() {
-    store.on_change = [this](const std::string& name) { Judge(name); };
-    cluster.Create("a", 2).Write(0, 5);
-    cluster.topics["a"].Write(1, 3);
-    cluster.Create("b", 1).Write(0, 2);
-  }
-
-  std::unique_ptr<Writer> NewWriter(bool full = false) {
-    const auto check = [this](int64_t, int64_t) {
-      running_->CheckInvariants();
-      return absl::OkStatus();
-    };
-    return std::make_unique<Writer>(
-        &cluster, &store, &cluster, ++seeds_,
-        Writer::Options{.keep = kTestKeep, .full = full, .chunk_bytes = 200, .buffer_bytes = 300, .progress = check});
-  }
-  absl::StatusOr<Writer::Result> Round(Writer* with, absl::Duration limit) {
-    running_ = with;
-    absl::StatusOr<Writer::Result> result = with->Round(limit);
-    with->CheckInvariants();
-    return result;
-  }
-  // Until nothing is left to copy. Returns the notes and problems.
-  std::vector<std::string> BackUp(Writer* with = nullptr) {
-    std::vector<std::string> said;
-    for (int round = 0; round < 100; ++round) {
-      cluster.Pass(absl::Milliseconds(1));
-      history_[cluster.WallMillis()] = cluster.topics;
-      const absl::StatusOr<Writer::Result> result = Round(with == nullptr ? writer.get() : with, absl::Seconds(2));
-      if (result.status().message() == "injected") continue;
-      if (!result.ok()) return {std::string(result.status().message())};
-      for (const auto* lines : {&result->notes, &result->problems})
-        said.insert(said.end(), lines->begin(), lines->end());
-      if (!result->timed_out) return said;
-    }
-    ADD_FAILURE() << "the backup does not end";
-    return said;
-  }
-  void PruneAll() {
-    const auto prune = [this] {
-      return Prune(&store, cluster.WallMillis() - absl::ToInt64Milliseconds(kTestKeep), [] { return false; });
-    };
-    ASSERT_TRUE(prune().ok() || prune().ok());
-  }
-  Point Newest() {
-    stores::MemoryStore plain;
-    plain.objects = store.objects;
-    return *ReadPoint(&plain, ListPoints(&plain)->back());
-  }
-  void ExpectCurrent() {
-    const Point point = Newest();
-    EXPECT_THAT(point.unfinished, IsEmpty());
-    ASSERT_EQ(point.topics.size(), cluster.topics.size());
-    for (const auto& [name, copy] : point.topics)
-      EXPECT_EQ(history_.at(copy.sampled_ms).at(name).logs, cluster.topics.at(name).logs) << name;
-  }
-
-  FakeCluster cluster;
-  stores::MemoryStore store;
-  std::unique_ptr<Writer> writer = NewWriter();
-  bool exact = true;  // false: the copy may have batches that the cluster has compacted
-
- private:
-  void Judge(const std::string& changed) {
-    if (store.objects.contains(changed) && changed.starts_with(kChunkFolder)) return;
-    stores::MemoryStore plain;
-    plain.objects = store.objects;
-    for (const PointName& name : ListPoints(&plain).value_or(std::vector<PointName>())) {
-      if (store.objects.contains(changed) && name.ToString() != changed) continue;
-      const absl::StatusOr<Point> point = ReadPoint(&plain, name);
-      ASSERT_EQ(point.status(), absl::OkStatus());
-      for (const auto& [topic, copy] : point->topics) {
-        FakeLogs logs;
-        ASSERT_EQ(RestoreInto(&plain, copy, &logs).status(), absl::OkStatus()) << "P1, P4: after " << changed;
-        EXPECT_TRUE(!exact || logs == history_.at(copy.sampled_ms).at(topic).logs)
-            << "P2: " << topic << " in " << name.ToString();
-      }
-    }
-  }
-
-  uint64_t seeds_ = 0;
-  const Writer* running_ = nullptr;
-  std::map<int64_t, std::map<std::string, FakeTopic>> history_;  // by the time of each sample
-};
 
 void LiveThroughADay(Backups* b) {
   std::map<std::string, FakeTopic>& topics = b->cluster.topics;
@@ -165,7 +61,7 @@ TEST(TopicBackup, TwoWritersThatPruneAndPauseOnlyWasteSpace) {
       topic.Write(0, 1);
       if (random.OneIn(3)) topic.logs[0].StartAt(topic.logs[0].end - 3), topic.logs[1].StartAt(6);
       std::unique_ptr<Writer>& writer = writers[random.OneIn(4) ? 1 : 0];
-      if (random.OneIn(6)) writer = backups.NewWriter(/*full=*/random.OneIn(2));
+      if (random.OneIn(6)) writer = backups.NewWriter({.full = random.OneIn(2)});
       backups.cluster.Pass(absl::Minutes(random.Between(1, 70)));
       backups.BackUp(writer.get());
       backups.ExpectCurrent();
@@ -314,7 +210,7 @@ TEST(TopicBackup, ARestoreThatFailsAtAnyCallGoesOnWithoutRepeatingABatch) {
       if (fails()) return absl::UnavailableError("not answered");
       return ends;
     };
-    failures += Restore(&backups.store, copy, target, &GoOn).ok() ? 0 : 1;
+    failures += Restore(&backups.store, copy, target, &GoOn, {.request_bytes = 200}).ok() ? 0 : 1;
     backups.store.failing_call = backups.store.calls + failing / 2;
     RestoreInto(&backups.store, copy, &logs).IgnoreError();
     backups.store.failing_call = -1;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -55,6 +56,7 @@ struct FakeTopic {
   GroupOffsets groups = {};
   int32_t epoch = 0;
   std::set<int32_t> leaderless = {};
+  bool hidden = false;
 
   // Batches of two records.
   void Write(int32_t partition, int count, const std::string& value = "v") {
@@ -75,12 +77,25 @@ class FakeCluster final : public Source, public Clock {
   void Pass(absl::Duration time) { now_ += time; }
 
   absl::Duration Monotonic() const override { return now_; }
-  int64_t WallMillis() const override { return 1'700'000'000'000 + absl::ToInt64Milliseconds(now_); }
+  int64_t TrueMillis() const { return 1'700'000'000'000 + absl::ToInt64Milliseconds(now_); }
+  int64_t WallMillis() const override { return TrueMillis() + absl::ToInt64Milliseconds(clock_errors.front()); }
 
-  absl::StatusOr<Sample> TakeSample(const std::set<std::string>& groups) override {
+  Identity Identify() override {
+    Identity identity{.history = history};
+    for (const absl::Duration error : clock_errors) {
+      identity.clocks.push_back(
+          {"host" + std::to_string(identity.clocks.size()), TrueMillis() + absl::ToInt64Milliseconds(error)});
+    }
+    return identity;
+  }
+  void ReportGaps(const std::vector<Gap>& found) override { gaps.insert(gaps.end(), found.begin(), found.end()); }
+  absl::StatusOr<Sample> TakeSample(const std::set<std::string>& known, const std::set<std::string>& groups) override {
+    if (on_sample != nullptr) on_sample();
     Sample sample{.cluster_id = cluster_id, .group_problem = group_problem};
     if (group_problem.ok()) sample.groups = groups;
     for (const auto& [name, topic] : topics) {
+      if (topic.hidden && known.contains(name)) sample.topics[name].problem = absl::PermissionDeniedError("hidden");
+      if (topic.hidden) continue;
       SampledTopic& sampled =
           sample.topics[name] = {topic.id, 3, topic.settings, {}, group_problem.ok() ? topic.groups : GroupOffsets()};
       for (int32_t i = 0; i < std::ssize(topic.logs); ++i) {
@@ -90,9 +105,11 @@ class FakeCluster final : public Source, public Clock {
     }
     return sample;
   }
-  absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds() override {
+  absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds(const std::set<std::string>& known) override {
     std::map<std::string, broker::TopicId> ids;
-    for (const auto& [name, topic] : topics) ids[name] = topic.id;
+    for (const auto& [name, topic] : topics) {
+      if (!topic.hidden || known.contains(name)) ids[name] = topic.hidden ? broker::TopicId() : topic.id;
+    }
     return ids;
   }
   absl::StatusOr<int64_t> EndOfEpoch(const broker::TopicPartition&, broker::LeaderEpoch) override { return -1; }
@@ -112,9 +129,12 @@ class FakeCluster final : public Source, public Clock {
   }
 
   std::string cluster_id = "one";
+  std::optional<stores::History> history = stores::History{"first", "first"};
+  std::vector<absl::Duration> clock_errors = {{}, {}};  // of the backup's host, and of the other witnesses
+  std::vector<Gap> gaps;
   std::map<std::string, FakeTopic> topics;
   absl::Status group_problem;
-  std::function<void()> on_fetch;
+  std::function<void()> on_fetch, on_sample;
 
  private:
   absl::Duration now_;
