@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/state/statemachine/clock_floor.h"
 
 namespace synod::cli {
@@ -24,7 +24,7 @@ bool IsThisHost(const std::string& address) {
 
 Testimony AskWitnesses(client::EnsembleClient* ensemble, const stores::ObjectStore& store) {
   // The clocks are read for the moment before the call, because a server that is down delays only its end.
-  const absl::Time asked = absl::Now();
+  const absl::Time asked = absl::FromUnixMillis(SystemClock().WallMillis());
   Testimony testimony{absl::UnavailableError("no coordinator is ready"), {{"this host", absl::ToUnixMillis(asked)}}};
   const std::optional<int64_t> store_ms = store.WallMillis();
   const auto replies = ensemble == nullptr ? std::vector<absl::StatusOr<v1::StatusReply>>() : ensemble->StatusOfAll();
