@@ -1,5 +1,6 @@
 """`synod topic backup` and `restore` with a directory, as docs/topic_backup.md describes them."""
 import json
+import re
 import subprocess
 import sys
 
@@ -7,13 +8,12 @@ import pytest
 
 from tests import BIN
 from tests.harness import drivers
-from tests.harness.kafka_sites import SynodSite, synod
-from tests.harness.kafka_wire import Connection, errors
+from tests.harness.kafka_load import librdkafka
+from tests.harness.kafka_sites import SynodSite, synod, wait
 from tests.harness.pytest_suite import run_pytest
+from tests.harness.s3_mock import S3Mock
 from tests.operations.restoring import flip_byte
 from tests.operations.sample_topics import contents, described, fill
-
-CLUSTER_AUTHORIZATION_FAILED = 31
 
 
 @pytest.fixture(name="site", scope="module")
@@ -89,6 +89,9 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
     assert "copy: it is being restored" in synod("--servers", site.hosts(), "--timeout", "1s", "topic", "backup", tmp_path / "other",
                                                  "--topics", "copy", code=1)
     assert json.loads(synod("--json", "topic", "backup", tmp_path / "other", "--list"))["topics"] == []
+    assert "nothing to restore" in synod("topic", "backup", tmp_path / "other", "--verify", code=1)
+    synod("--servers", site.hosts(), "--timeout", "1s", "topic", "backup", tmp_path / "other", "--topics", "copy|bulk", code=1)
+    assert "but it lacks 1 topic" in synod("topic", "backup", tmp_path / "other", "--verify")
 
     site.produce("bulk", ["in a later point"])
     site.synod(*backup, "--topics", "bulk", "--full")
@@ -105,18 +108,137 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
     assert contents(site, "copy") == before
 
 
-def test_p5_a_restore_needs_alter_on_the_cluster(tmp_path):
-    settings = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found": "true"}
-    with SynodSite(tmp_path / "synod", 22500, 1, settings) as site:
-        site.create("t")
-        site.synod("topic", "backup", tmp_path / "store")
-        broker = Connection(int(site.broker_host(1).split(":")[1]))
-        assert not errors(broker.ask("CreateAcls", creations=[{
-            "resource_type": 4, "resource_name": "kafka-cluster", "resource_pattern_type": 3, "principal": "User:ANONYMOUS", "host": "*",
-            "operation": 5, "permission_type": 3}]))
-        assert "authorization failed" in site.synod("topic", "restore", tmp_path / "store", "t", "--as", "u", code=1).lower()
-        records = [{"name": "t", "partition_data": [{"index": 0, "records": b"", "restore_start": 5}]}]
-        assert errors(broker.ask("Produce", 9, acks=-1, topic_data=records)) == {CLUSTER_AUTHORIZATION_FAILED}
+def losses_in(site, topic):
+    return [(each["partition"], each["from_offset"], each["end_offset"]) for loss in map(json.loads, site.synod("--json", "loss", "list").splitlines())
+            for each in loss["partitions"] if each["topic"] == topic and each["end_offset"] is not None]
+
+
+def test_p11_damage_costs_only_its_own_records_and_a_salvage_hides_aborted_ones(site, tmp_path):
+    for topic in ("hit", "whole"):
+        site.create(topic)
+        site.produce(topic, ["first"])
+        site.synod("group", "reset-offsets", "auditor", "--topic", topic, "--to-latest", "--execute")
+    backup = ["topic", "backup", tmp_path, "--topics", "hit|whole"]
+    driver = librdkafka(site)
+    producer = drivers.TransactionalProducer(driver, "hit")
+    for step, end in ((lambda: producer.begin().send("hit", "aborted"), 2), (lambda: (producer.abort(), site.produce("hit", ["LOST"])), 4),
+                      (lambda: producer.begin().send("hit", "committed").commit(), 6), (lambda: site.produce("hit", ["LOST", "LOST"]), 8)):
+        step()
+        wait(lambda end=end: described(site, "hit")["partitions"][0]["end_offset"] == end, "the markers")
+        site.synod(*backup)
+    driver.end()
+    for chunk in tmp_path.glob("chunks/*/*"):
+        chunk.write_bytes(chunk.read_bytes().replace(b"LOST", b"LUST"))
+    for topic in ("hit", "whole"):
+        site.synod("topic", "delete", topic)
+
+    restore = ["topic", "restore", tmp_path, "--groups", "--execute"]
+    for _ in range(2):
+        said = site.synod(*restore, code=1)
+        assert "is damaged" in said and "not finished, and take no records: hit;" in said and "exist" not in said
+    site.produce("whole", ["next"])
+    assert site.synod("get", "/consumers/auditor/offsets/whole/0").strip() == "1"
+    said = site.synod(*restore, "--salvage")
+    assert all(part in said for part in ("hit-0 lacks the offsets 2 to 3", "offsets 6 to 7", "transaction from offset 1 is aborted", "with 2 gaps")), said
+    assert losses_in(site, "hit") == [(0, 2, 4), (0, 6, 8)]
+    site.produce("hit", ["next"])
+    assert {offset: record[1] for (_, offset), record in site.records("hit", "read_committed").items()} == {0: "first", 4: "committed", 8: "next"}
+    assert site.synod("get", "/consumers/auditor/offsets/hit/0").strip() == "1"
+    site.synod(*backup)
+    assert "Verified" in synod("topic", "backup", tmp_path, "--verify"), "a salvaged topic can be backed up"
+
+
+@pytest.mark.parametrize("recorded", [True, False], ids=["recorded", "as_0_4_leaves_it"])
+def test_p11_the_same_command_keeps_its_point_and_its_topics(site, tmp_path, recorded):
+    a, b, c = (f"{recorded}-{name}" for name in "abc")
+    with S3Mock() as bucket:
+        store = bucket.store(tmp_path)
+        restore = ["topic", "restore", *store, "--to-time=-1ms", "--execute"]
+
+        def back_up(*topics):
+            site.synod("topic", "backup", *store, "--topics", "|".join(topics))
+
+        for topic in (a, b):
+            site.create(topic)
+            site.produce(topic, ["old"])
+        back_up(a, b)
+        earlier = dict(bucket.objects)
+        site.create(c)
+        site.produce(b, ["new"])
+        back_up(a, b, c)
+        later, bucket.objects = bucket.objects, earlier
+        for topic in (a, b, c):
+            site.synod("topic", "delete", topic)
+
+        bucket.refuse = lambda _, key, __: (403, "AccessDenied", "no") if "/chunks/" in key else None
+        assert "run the command again" in site.synod(*restore, code=1)
+        [path] = (f"/synod/restores/{name}" for name in site.synod("ls", "/synod/restores").split())
+        bucket.refuse, bucket.objects = None, {key: data for key, data in later.items() if key not in earlier}
+        if not recorded:
+            site.synod("delete", path)
+        assert "pruned meanwhile" in site.synod(*restore, code=1)
+
+        site.synod("topic", "delete", b)  # as if it had not been created yet
+        bucket.objects, records = later, []
+        bucket.refuse = lambda _, key, __: records.append(site.synod("get", path).strip()) if "/chunks/" in key else None
+        said = site.synod(*restore)
+        assert f"Resume {a} " in said and f"Restore {b} " in said and c not in said
+        assert [record[1] for record in site.records(b).values()] == ["old"]
+
+        site.synod("create", path, records[-1])  # as if it had been killed just before its end
+        assert f"Restored {a}, {b}." in site.synod(*restore)
+        assert "these topics exist" in site.synod(*restore, code=1)
+
+        site.synod("create", path, records[-1])
+        for topic in (a, b):
+            site.synod("topic", "delete", topic)
+        assert f"Restored {a}, {b}, {c}." in site.synod(*restore), "deleting its topics ends a restore"
+        assert not site.synod("ls", "/synod/restores").strip()
+
+
+def test_the_list_leads_to_a_deleted_topic_and_to_offsets_that_are_restored_alone(site, tmp_path):
+    backup, restore = ["topic", "backup", tmp_path], ["topic", "restore", tmp_path]
+    site.create("twice")
+    site.produce("twice", range(5))
+    for group, offset in (("near", 1), ("far", 5)):
+        site.synod("group", "reset-offsets", group, "--topic", "twice", "--to-offset", offset, "--execute")
+    site.synod(*backup, "--topics", "twice")
+    site.synod("topic", "delete", "twice")
+    site.create("twice")
+    site.produce("twice", range(2))
+    for _ in range(2):
+        site.synod(*backup, "--topics", "twice")
+
+    listed, points = synod(*backup, "--list"), json.loads(synod("--json", *backup, "--list"))
+    first, second, _ = points["points_ms"]
+    assert [(each["topic"], each["last_point_ms"], each["created_again_by_ms"]) for each in points["deleted"]] == [("twice", first, second)]
+    times = sorted(set(re.findall(r"\d{4}-\S+Z", listed)))
+    assert [json.loads(synod("--json", *backup, "--list", "--to-time", time))["point_ms"] for time in times] == points["points_ms"]
+    old = ["--to-time", times[0]]
+    assert " ".join(old) in listed and " ".join(old) in site.synod(*restore, "twice", "--as", "other-name")
+    offsets = map(json.loads, synod("--json", *backup, "--list", "--groups", *old).splitlines())
+    assert [(each["group"], each["offset"], each["end_offset"]) for each in offsets] == [("far", 5, 5), ("near", 1, 5)]
+
+    def committed(group):
+        return site.synod("get", f"/consumers/{group}/offsets/twice/0", code=None).strip()
+
+    alone = [*restore, "--groups-only", *old]
+    plan = site.synod(*alone)
+    assert "offset 5 of twice-0 is beyond the end, and becomes 2" in plan and "other topics than those that were backed up: twice" in plan
+    assert "no offsets of these groups" in site.synod(*alone, "--group", "typo", code=1)
+    site.synod(*alone, "--group", "far", "--execute")
+    assert committed("far") == "2" and "NoNode" in committed("near")
+    with subprocess.Popen([BIN / "synod", "--servers", site.hosts(), "consume", "twice", "--group", "far"], stdout=subprocess.DEVNULL) as member:
+        try:
+            wait(lambda: "these groups have members: far" in site.synod(*alone, code=None), "the group has a member")
+            assert "have members: far" in site.synod(*restore, "twice", "--as", "other-name", "--groups", *old, "--execute", code=1)
+        finally:
+            member.terminate()
+    assert "other-name" not in site.synod("topic", "list")
+
+    flip_byte(max(tmp_path.glob("points/*")), 10)
+    for words in ([*backup, "--verify"], [*backup, "--list"], restore):
+        assert f"use an earlier one with --to-time {times[1]}" in site.synod(*words, code=1)
 
 
 if __name__ == "__main__":

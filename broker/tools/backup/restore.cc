@@ -1,12 +1,15 @@
 #include "broker/tools/backup/restore.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
-#include <string>
+#include <optional>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/link_znodes.h"
+#include "broker/tools/backup/chunk_reader.h"
+#include "broker/tools/backup/salvage.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::topic_backup {
@@ -14,113 +17,240 @@ namespace {
 
 // A new leader takes nothing until its log is replicated, and says so only then.
 constexpr int kIdleAppendsMax = 10;
+// Tiny chunks are sent at least this often, so that an interruption loses only seconds of reading.
+constexpr size_t kChunksPerSend = 4096;
 
+// Removes from `*batches` those that a log ending at `end` has. Returns as many of the rest as one append may have.
+std::string_view NextBatches(std::string_view* batches, int64_t end) {
+  while (!batches->empty() && broker::BatchHeader::Decode(*batches).next_offset() <= end)
+    batches->remove_prefix(broker::BatchHeader::Decode(*batches).size_bytes());
+  size_t bytes = 0;
+  for (int markers = 0; bytes < batches->size() && markers < broker::cluster::kMarkersPerAppend;) {
+    const broker::BatchHeader batch = broker::BatchHeader::Decode(batches->substr(bytes));
+    markers += batch.control() ? 1 : 0;
+    bytes += batch.size_bytes();
+  }
+  return batches->substr(0, bytes);
+}
+
+// Collects the batches of many chunks, also of several topics, and sends them together.
 class Restorer {
  public:
-  Restorer(ObjectStore* store, const TopicCopy& copy, Target target) : store_(store), copy_(copy), target_(target) {}
+  Restorer(ObjectStore* store, const std::vector<const TopicCopy*>& copies, Target target,
+           const RestoreOptions& options)
+      : store_(store), target_(target), options_(options) {
+    for (const TopicCopy* copy : copies) topics_.push_back({copy, std::vector<Log>(copy->partitions.size())});
+  }
 
-  absl::Status Run(ChunkDone done) {
-    SYNOD_ASSIGN_OR_RETURN(ends_, ReadEnds());
-    bool resumes = false;
-    for (size_t i = 0; i < ends_.size(); ++i) resumes |= ends_[i] > copy_.partitions[i].start;
-    for (const Span& span : copy_.spans) {
-      for (uint64_t number = span.first; number < span.end; ++number) {
-        const std::string name = span.ChunkName(number);
-        std::vector<Piece> pieces;
-        if (resumes) {
-          SYNOD_ASSIGN_OR_RETURN(pieces, ReadChunk(store_, name, nullptr));
-          resumes = std::ranges::all_of(pieces, [this](const Piece& piece) { return IsThere(piece); });
-        }
-        if (!resumes) {
-          std::string bytes;
-          SYNOD_ASSIGN_OR_RETURN(pieces, ReadChunk(store_, name, &bytes));
-          SYNOD_RETURN_IF_ERROR(Send(name, pieces, bytes));
-        }
-        uint64_t bytes = 0;
-        for (const Piece& piece : pieces) bytes += piece.bytes;
-        SYNOD_RETURN_IF_ERROR(done(bytes));
+  absl::StatusOr<std::vector<absl::Status>> Run(ChunkDone done) {
+    SYNOD_RETURN_IF_ERROR(ReadEnds());
+    for (Topic& topic : topics_) {
+      for (size_t i = 0; i < topic.logs.size(); ++i) topic.logs[i].read = topic.copy->partitions[i].start;
+      topic.complete = !salvages() && topic.copy->LiveOffsets() > 0 && CheckEnds(topic).ok();
+      if (topic.complete) SYNOD_RETURN_IF_ERROR(done(topic.copy->bytes));
+    }
+    ChunkReader reader(store_, std::bind_front(&Restorer::NextName, this), std::bind_front(&Restorer::Needs, this));
+    for (size_t count = 1; const std::optional<ChunkReader::Chunk> chunk = reader.Take(); ++count) {
+      SYNOD_RETURN_IF_ERROR(TakeChunk(*chunk));
+      if (count % kChunksPerSend == 0) SYNOD_RETURN_IF_ERROR(Send());
+      SYNOD_RETURN_IF_ERROR(done(chunk->BatchBytes()));
+    }
+    for (size_t t = 0; t < topics_.size(); ++t) {
+      for (int32_t i = 0; salvages() && i < std::ssize(topics_[t].logs); ++i) {
+        if (LogAt({t, i}).damages < topics_[t].damages.size())
+          SYNOD_RETURN_IF_ERROR(CrossGap({t, i}, topics_[t].copy->partitions[i].end));
       }
     }
-    SYNOD_ASSIGN_OR_RETURN(ends_, ReadEnds());
-    for (size_t i = 0; i < ends_.size(); ++i) {
-      if (ends_[i] == copy_.partitions[i].end) continue;
-      return absl::DataLossError(absl::StrCat("partition ", i, " ends at offset ", ends_[i],
-                                              ", but the restore point has ", copy_.partitions[i].end));
+    SYNOD_RETURN_IF_ERROR(Send());
+    SYNOD_RETURN_IF_ERROR(ReadEnds());
+    std::vector<absl::Status> outcomes;
+    outcomes.reserve(topics_.size());
+    for (const Topic& topic : topics_)
+      outcomes.push_back(HasStopped(topic) ? absl::DataLossError(topic.damages.front()) : CheckEnds(topic));
+    return outcomes;
+  }
+
+ private:
+  struct Log {
+    int64_t end = 0;     // at its leader
+    int64_t read = 0;    // how far the chunks have come
+    size_t damages = 0;  // of its topic, before its last piece
+    PartitionSalvage salvage;
+  };
+  struct Topic {
+    const TopicCopy* copy = nullptr;
+    std::vector<Log> logs;
+    bool complete = false;  // before this run
+    std::vector<std::string> damages = {};
+  };
+  using Place = std::pair<size_t, int32_t>;  // topic and partition
+
+  bool salvages() const { return options_.salvage != nullptr; }
+  bool HasStopped(const Topic& topic) const { return !topic.damages.empty() && !salvages(); }
+  Log& LogAt(Place place) { return topics_[place.first].logs[place.second]; }
+  int64_t StartAt(Place place) const { return topics_[place.first].copy->partitions[place.second].start; }
+
+  absl::Status ReadEnds() {
+    std::vector<Append> appends;
+    for (size_t t = 0; t < topics_.size(); ++t) {
+      for (int32_t i = 0; i < std::ssize(topics_[t].logs); ++i)
+        appends.push_back({.partition = i, .start = StartAt({t, i}), .topic = t});
+    }
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int64_t> ends, target_(appends));
+    for (size_t i = 0; i < appends.size(); ++i) LogAt({appends[i].topic, appends[i].partition}).end = ends[i];
+    return absl::OkStatus();
+  }
+
+  static absl::Status CheckEnds(const Topic& topic) {
+    for (size_t i = 0; i < topic.logs.size(); ++i) {
+      if (topic.logs[i].end == topic.copy->partitions[i].end) continue;
+      return absl::DataLossError(absl::StrCat("partition ", i, " ends at offset ", topic.logs[i].end,
+                                              ", but the restore point has ", topic.copy->partitions[i].end));
     }
     return absl::OkStatus();
   }
 
- private:
-  using Queues = std::map<int32_t, std::deque<std::pair<Piece, std::string_view>>>;
-
-  absl::StatusOr<std::vector<int64_t>> ReadEnds() {
-    std::vector<Append> appends;
-    appends.reserve(copy_.partitions.size());
-    for (int32_t i = 0; i < std::ssize(copy_.partitions); ++i) appends.push_back({i, copy_.partitions[i].start});
-    return target_(appends);
-  }
-
-  bool IsThere(const Piece& piece) const {
-    return piece.partition < std::ssize(ends_) && piece.to <= ends_[piece.partition];
-  }
-
-  // The next piece of each partition, without the batches that its log has.
-  absl::StatusOr<std::vector<Append>> NextAppends(const std::string& name, Queues* queues) const {
-    std::vector<Append> appends;
-    for (auto& [partition, queue] : *queues) {
-      while (!queue.empty() && IsThere(queue.front().first)) queue.pop_front();
-      if (queue.empty()) continue;
-      auto [piece, batches] = queue.front();
-      if (partition >= std::ssize(ends_) || piece.from > ends_[partition] ||
-          piece.to > copy_.partitions[partition].end) {
-        return absl::DataLossError(absl::StrCat(store_->Where(name), " has offsets ", piece.from, " to ", piece.to - 1,
-                                                " of partition ", partition, ", which do not continue it"));
+  std::optional<ChunkReader::Chunk> NextName() {
+    for (; next_topic_ < topics_.size(); ++next_topic_, next_span_ = next_chunk_ = 0) {
+      const Topic& topic = topics_[next_topic_];
+      if (topic.complete || HasStopped(topic)) continue;
+      for (; next_span_ < topic.copy->spans.size(); ++next_span_, next_chunk_ = 0) {
+        const Span& span = topic.copy->spans[next_span_];
+        if (next_chunk_ < span.end - span.first)
+          return ChunkReader::Chunk{next_topic_, span.ChunkName(span.first + next_chunk_++)};
       }
-      while (broker::BatchHeader::Decode(batches).next_offset() <= ends_[partition])
-        batches.remove_prefix(broker::BatchHeader::Decode(batches).size_bytes());
-      appends.push_back({partition, copy_.partitions[partition].start, ends_[partition], batches});
     }
-    return appends;
+    return std::nullopt;
   }
 
-  absl::Status Send(const std::string& name, const std::vector<Piece>& pieces, std::string_view bytes) {
-    Queues queues;
-    for (const Piece& piece : pieces) {
-      queues[piece.partition].emplace_back(piece, bytes.substr(0, piece.bytes));
-      bytes.remove_prefix(piece.bytes);
+  // A salvage reads even what the logs have, to learn which transactions are open.
+  bool Needs(const ChunkReader::Chunk& chunk) const {
+    const Topic& topic = topics_[chunk.topic];
+    const auto is_there = [&topic](const Piece& piece) {
+      return piece.partition < std::ssize(topic.logs) && piece.to <= topic.logs[piece.partition].end;
+    };
+    return salvages() || (!HasStopped(topic) && !std::ranges::all_of(chunk.pieces, is_there));
+  }
+
+  absl::Status TakeChunk(const ChunkReader::Chunk& chunk) {
+    Topic& topic = topics_[chunk.topic];
+    if (HasStopped(topic)) return absl::OkStatus();
+    if (absl::IsDataLoss(chunk.status)) {
+      topic.damages.emplace_back(chunk.status.message());
+      return absl::OkStatus();
     }
+    SYNOD_RETURN_IF_ERROR(chunk.status);
+    std::string_view rest = chunk.bytes;
+    for (const Piece& piece : chunk.pieces) {
+      const Place place{chunk.topic, piece.partition};
+      const std::string_view batches = rest.substr(0, piece.bytes);
+      rest.remove_prefix(batches.size());
+      if (piece.partition >= std::ssize(topic.logs) || piece.to > topic.copy->partitions[piece.partition].end ||
+          (piece.from > LogAt(place).read && LogAt(place).damages == topic.damages.size())) {
+        topic.damages.push_back(absl::StrCat(store_->Where(chunk.name), " has offsets ", piece.from, " to ",
+                                             piece.to - 1, " of partition ", piece.partition,
+                                             ", which do not continue it"));
+        return absl::OkStatus();
+      }
+      SYNOD_RETURN_IF_ERROR(CrossGap(place, piece.from));
+      SYNOD_RETURN_IF_ERROR(TakeBatches(place, batches));
+      LogAt(place).read = std::max(LogAt(place).read, piece.to);
+      if (piece.to > StartAt(place)) LogAt(place).damages = topic.damages.size();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeBatches(Place place, std::string_view batches) {
+    Log& log = LogAt(place);
+    while (!batches.empty()) {
+      const broker::BatchHeader header = broker::BatchHeader::Decode(batches);
+      const std::string_view batch = batches.substr(0, header.size_bytes());
+      batches.remove_prefix(batch.size());
+      if (header.next_offset() > log.read)
+        SYNOD_RETURN_IF_ERROR(Collect(place, salvages() ? log.salvage.Pass(batch) : batch));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CrossGap(Place place, int64_t to) {
+    Log& log = LogAt(place);
+    if (log.read >= to) return absl::OkStatus();
+    PartitionSalvage::Bridge bridge = log.salvage.Cross(log.read, to);
+    // Any of those since the partition's last piece may have had its records.
+    const auto suspects = std::span(topics_[place.first].damages).subspan(log.damages);
+    gaps_.push_back({place.first, place.second, std::exchange(log.read, to), to,
+                     suspects.size() == 1
+                         ? suspects[0]
+                         : absl::StrCat(suspects[0], "; later objects that cannot be read: ", suspects.size() - 1),
+                     std::move(bridge.aborted_from)});
+    for (const std::string& batch : bridge.batches) SYNOD_RETURN_IF_ERROR(Collect(place, batch));
+    return absl::OkStatus();
+  }
+
+  absl::Status Collect(Place place, std::string_view batch) {
+    if (broker::BatchHeader::Decode(batch).next_offset() <= LogAt(place).end) return absl::OkStatus();
+    if (collected_bytes_ + batch.size() > options_.request_bytes) SYNOD_RETURN_IF_ERROR(Send());
+    collected_[place].append(batch);
+    collected_bytes_ += batch.size();
+    return absl::OkStatus();
+  }
+
+  absl::Status Send() {
+    if (!gaps_.empty()) SYNOD_RETURN_IF_ERROR(options_.salvage(std::exchange(gaps_, {})));
+    std::map<Place, std::string_view> unsent(collected_.begin(), collected_.end());
     for (int idle = 0; idle < kIdleAppendsMax; ++idle) {
-      SYNOD_ASSIGN_OR_RETURN(const std::vector<Append> appends, NextAppends(name, &queues));
-      if (appends.empty()) return absl::OkStatus();
+      std::vector<Append> appends;
+      for (auto& [place, rest] : unsent) {
+        if (const std::string_view batches = NextBatches(&rest, LogAt(place).end); !batches.empty())
+          appends.push_back({place.second, StartAt(place), LogAt(place).end, batches, place.first});
+      }
+      if (appends.empty()) {
+        // The partitions that go on keep their buffers, which saves many page faults.
+        std::erase_if(collected_, [](const auto& entry) { return entry.second.size() <= entry.second.capacity() / 4; });
+        for (auto& [place, batches] : collected_) batches.clear();
+        collected_bytes_ = 0;
+        return absl::OkStatus();
+      }
       SYNOD_ASSIGN_OR_RETURN(const std::vector<int64_t> ends, target_(appends));
       for (size_t i = 0; i < appends.size(); ++i) {
         if (ends[i] < appends[i].end)
           return absl::UnavailableError(absl::StrCat("partition ", appends[i].partition, " has lost restored records"));
         if (ends[i] > appends[i].end) idle = -1;
-        ends_[appends[i].partition] = ends[i];
+        LogAt({appends[i].topic, appends[i].partition}).end = ends[i];
       }
     }
-    return absl::UnavailableError("the leaders do not take the records of " + store_->Where(name));
+    return absl::UnavailableError("the leaders do not take the restored records");
   }
 
   ObjectStore* const store_;
-  const TopicCopy& copy_;
   const Target target_;
-  std::vector<int64_t> ends_;
+  const RestoreOptions& options_;
+  std::vector<Topic> topics_;
+  size_t next_topic_ = 0, next_span_ = 0;
+  uint64_t next_chunk_ = 0;  // within the span
+  std::map<Place, std::string> collected_;
+  size_t collected_bytes_ = 0;
+  std::vector<SalvageGap> gaps_;  // not reported yet
 };
+
+absl::Status OnlyOutcomeOf(const absl::StatusOr<std::vector<absl::Status>>& outcomes) {
+  return outcomes.ok() ? outcomes->front() : outcomes.status();
+}
 
 }  // namespace
 
-absl::Status Restore(ObjectStore* store, const TopicCopy& copy, Target target, ChunkDone done) {
-  return Restorer(store, copy, target).Run(done);
+absl::StatusOr<std::vector<absl::Status>> RestoreAll(ObjectStore* store, const std::vector<const TopicCopy*>& copies,
+                                                     Target target, ChunkDone done, const RestoreOptions& options) {
+  return Restorer(store, copies, target, options).Run(done);
 }
 
-absl::Status Verify(ObjectStore* store, const TopicCopy& copy, ChunkDone done) {
-  std::vector<int64_t> ends(copy.partitions.size());
+absl::StatusOr<std::vector<absl::Status>> VerifyAll(ObjectStore* store, const std::vector<const TopicCopy*>& copies,
+                                                    ChunkDone done) {
+  std::map<std::pair<size_t, int32_t>, int64_t> ends;
   const auto count = [&ends](const std::vector<Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
     std::vector<int64_t> answer;
     for (const Append& append : appends) {
-      int64_t& end = ends[append.partition];
+      int64_t& end = ends[{append.topic, append.partition}];
       end = std::max(end, append.start);
       for (std::string_view rest = append.batches; !rest.empty();) {
         const broker::BatchHeader batch = broker::BatchHeader::Decode(rest);
@@ -131,7 +261,16 @@ absl::Status Verify(ObjectStore* store, const TopicCopy& copy, ChunkDone done) {
     }
     return answer;
   };
-  return Restore(store, copy, count, done);
+  return RestoreAll(store, copies, count, done, {.request_bytes = 256 << 10});
+}
+
+absl::Status Restore(ObjectStore* store, const TopicCopy& copy, Target target, ChunkDone done,
+                     const RestoreOptions& options) {
+  return OnlyOutcomeOf(RestoreAll(store, {&copy}, target, done, options));
+}
+
+absl::Status Verify(ObjectStore* store, const TopicCopy& copy, ChunkDone done) {
+  return OnlyOutcomeOf(VerifyAll(store, {&copy}, done));
 }
 
 }  // namespace synod::topic_backup

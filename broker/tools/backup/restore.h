@@ -1,7 +1,10 @@
-// Reads the copy of a topic from the store, and hands its batches to the partitions' leaders (P2, P5, P6).
+// Reads the copies of topics from the store, and hands their batches to the partitions' leaders (P2, P5, P6, P11).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,15 +19,41 @@ struct Append {
   int32_t partition = 0;
   int64_t start = 0, end = -1;
   std::string_view batches = "";
+  size_t topic = 0;  // an index of the copies
 };
-// Returns where each of these logs ends afterwards, once that is replicated.
+// Returns where each of these logs ends afterwards, once that is replicated. They are sorted, and none is repeated.
 using Target = absl::FunctionRef<absl::StatusOr<std::vector<int64_t>>(const std::vector<Append>&)>;
 // Told the bytes of each chunk that is done. An error ends the work.
 using ChunkDone = absl::FunctionRef<absl::Status(uint64_t bytes)>;
 
-// It goes on where the logs end, so it can be interrupted and called again. OK: they end as the copy does.
-absl::Status Restore(ObjectStore* store, const TopicCopy& copy, Target target, ChunkDone done);
-// Reads and checks all that Restore would.
+// A salvage leaves out the offsets `from` to `to` - 1.
+struct SalvageGap {
+  size_t topic = 0;
+  int32_t partition = 0;
+  int64_t from = 0, to = 0;
+  std::string cause;                  // names the object
+  std::vector<int64_t> aborted_from;  // the transactions that were open there, and are aborted
+};
+
+struct RestoreOptions {
+  // The batches of one call of the target, unless one is larger.
+  size_t request_bytes = 8 << 20;
+  // If set, a topic goes on after a damaged chunk. It is told each gap before any log passes it, and again by a
+  // repeated salvage. An error ends the work.
+  std::function<absl::Status(const std::vector<SalvageGap>&)> salvage = nullptr;
+};
+
+// It goes on where the logs end, so it can be interrupted and called again. Returns for each topic OK if its logs end
+// as its copy does, or else the DataLoss at which it has stopped.
+absl::StatusOr<std::vector<absl::Status>> RestoreAll(ObjectStore* store, const std::vector<const TopicCopy*>& copies,
+                                                     Target target, ChunkDone done, const RestoreOptions& options = {});
+// Reads and checks all that RestoreAll would.
+absl::StatusOr<std::vector<absl::Status>> VerifyAll(ObjectStore* store, const std::vector<const TopicCopy*>& copies,
+                                                    ChunkDone done);
+
+// The same for one topic.
+absl::Status Restore(ObjectStore* store, const TopicCopy& copy, Target target, ChunkDone done,
+                     const RestoreOptions& options = {});
 absl::Status Verify(ObjectStore* store, const TopicCopy& copy, ChunkDone done);
 
 }  // namespace synod::topic_backup

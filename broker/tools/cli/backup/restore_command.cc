@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,10 +12,11 @@
 #include "broker/cluster/store.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/accepted_loss.h"
+#include "broker/tools/cli/backup/restore_checks.h"
+#include "broker/tools/cli/backup/restore_offsets.h"
 #include "broker/tools/cli/backup/restore_target.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
-#include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/long_commands.h"
 #include "coordinator/cli/format.h"
@@ -23,7 +25,7 @@
 namespace synod::cli {
 namespace {
 
-// It keeps nothing but the topics, so it can be interrupted and run again.
+// All that it has done is in the cluster, so it can be interrupted at any step and run again (P11).
 class TopicRestore {
  public:
   TopicRestore(Environment* env, const TopicRestoreOptions& options, stores::ObjectStore* store,
@@ -31,43 +33,73 @@ class TopicRestore {
       : env_(*env), o_(options), store_(store), brokers_(*brokers), znodes_(client) {}
 
   absl::Status Run() {
-    SYNOD_RETURN_IF_ERROR(brokers_.Refresh());
+    SYNOD_RETURN_IF_ERROR(brokers_.Refresh(std::vector<std::string>()));
     SYNOD_RETURN_IF_ERROR(znodes_.CheckClusterId(brokers_.metadata().cluster_id));
     SYNOD_ASSIGN_OR_RETURN(const bool supported, znodes_.HasFeature(broker::cluster::kTopicLinksFeature));
     if (!supported)
       return absl::FailedPreconditionError(
           "a restore needs the feature topic.links; upgrade all brokers to 0.4 or later");
-    SYNOD_ASSIGN_OR_RETURN(plan_, PlanRestore(o_, store_, brokers_, znodes_));
-    PrintPlan();
-    if (plan_.topics.empty())
-      return o_.skip_existing ? absl::OkStatus() : absl::NotFoundError("there is no topic to restore");
-    for (const RestoredTopic& topic : plan_.topics) {
-      if (!topic.resumed) SYNOD_RETURN_IF_ERROR(CreateRestoredTopic(brokers_, topic, /*validate_only=*/true));
+    SYNOD_ASSIGN_OR_RETURN(const RestoreState state, ReadRestoreState(znodes_));
+    SYNOD_ASSIGN_OR_RETURN(plan_, PlanRestore(env_, o_, store_, state));
+    if (!plan_.topics.empty()) {
+      const bool records_loss = plan_.salvage || !LossOfRestore().ranges.empty();
+      SYNOD_ASSIGN_OR_RETURN(request_bytes_, CheckTopicRestore(brokers_, znodes_, Groups(), records_loss, &plan_));
     }
+    PrintPlan();
+    SYNOD_RETURN_IF_ERROR(plan_.Refusal());
+    if (plan_.topics.empty() && plan_.finished.empty())
+      return o_.skip_existing ? absl::OkStatus() : absl::NotFoundError("there is no topic to restore");
     if (!o_.execute) {
       Say(env_, "plan", "Nothing was changed; add --execute to do this.");
       return absl::OkStatus();
     }
-    const absl::Status status = Execute();
-    return {status.code(),
-            absl::StrCat(
-                status.message(), ". The restore is not finished: ",
-                absl::IsDataLoss(status)
-                    ? "put back that object and run the command again, or delete the topic and try an earlier --to-time"
-                    : "run the command again to go on, or delete its topics")};
+    if (const absl::Status status = plan_.topics.empty() ? absl::OkStatus() : Execute(); !status.ok()) {
+      return {status.code(),
+              absl::StrCat(status.message(), ". The restore is not finished",
+                           point_is_gone_ ? "" : ": run the command again to go on, or delete its topics")};
+    }
+    PrintOutcome();
+    if (damaged_.empty()) return ForgetRecords();
+    return absl::DataLossError(
+        "these topics are not finished, and take no records: " + SomeNames(damaged_) +
+        "; put back the damaged or missing objects and run the command again, add --salvage to go on without their "
+        "records, or delete these topics and try an earlier --to-time");
   }
 
  private:
+  std::vector<std::string> Names() const {
+    std::vector<std::string> names;
+    names.reserve(plan_.topics.size());
+    for (const RestoredTopic& topic : plan_.topics) names.push_back(topic.name);
+    return names;
+  }
+
+  RestoredGroups Groups() const {
+    RestoredGroups groups;
+    for (const RestoredTopic& topic : plan_.topics) {
+      if (o_.groups) AddGroupsOf(topic, &groups);
+    }
+    return groups;
+  }
+
   void PrintPlan() const {
     for (const RestoredTopic& topic : plan_.topics) {
+      const absl::Duration behind = absl::Seconds((topic.point.time_ms - topic.copy.sampled_ms) / 1000);
       Say(env_, "plan",
-          absl::StrCat(topic.resumed ? "Resume " : "Restore ", topic.source,
-                       topic.name == topic.source ? "" : " as " + topic.name, " to ", WallTime(topic.copy.sampled_ms),
+          absl::StrCat(topic.stage == RestoredTopic::Stage::kBegun ? "Resume " : "Restore ", topic.source,
+                       topic.name == topic.source ? "" : " as " + topic.name, " to ", PointTime(topic.point.time_ms),
+                       behind < absl::Minutes(1) ? "" : " (its copy is " + absl::FormatDuration(behind) + " older)",
                        ": ", Counted(topic.copy.partitions.size(), "partition"), ", ",
                        Counted(topic.replicas, "replica"), ", ", Grouped(topic.copy.LiveOffsets()), " offsets, ",
                        HumanBytes(topic.copy.bytes),
                        o_.groups ? ", " + Counted(topic.copy.groups.size(), "group") : ""));
     }
+    std::vector<std::string> finished;
+    finished.reserve(plan_.finished.size());
+    for (const RestoredTopic& topic : plan_.finished) finished.push_back(topic.name);
+    if (!finished.empty())
+      Say(env_, "note",
+          "these topics are finished already, and they and their offsets stay as they are: " + SomeNames(finished));
     const auto any = [this](const auto& test) { return std::ranges::any_of(plan_.topics, test); };
     if (!o_.groups && any([](const RestoredTopic& topic) { return !topic.copy.groups.empty(); }))
       Say(env_, "note", "the groups' offsets are not restored without --groups");
@@ -76,36 +108,71 @@ class TopicRestore {
     for (const std::string& warning : plan_.warnings) Say(env_, "warning", warning);
   }
 
+  void PrintOutcome() const {
+    std::vector<std::string> names;
+    for (const auto* topics : {&plan_.finished, &plan_.topics}) {
+      for (const RestoredTopic& topic : *topics) {
+        names.push_back(topic.name);
+        if (topic.lifted.empty()) continue;
+        Say(env_, "note",
+            absl::StrCat("to turn retention on again: synod topic alter ", topic.name, " --config ",
+                         absl::StrJoin(topic.lifted, " --config ", absl::PairFormatter("="))));
+      }
+    }
+    if (names.empty()) return;
+    Say(env_, damaged_.empty() ? "done" : "step",
+        absl::StrCat("Restored ", SomeNames(names),
+                     gaps_ == 0 ? "" : ", with " + Counted(gaps_, "gap") + " (see `synod loss list`)",
+                     ". Restart the producers before they write."));
+  }
+
   absl::Status Execute() {
+    SYNOD_RETURN_IF_ERROR(StoreRecord());
     // All at first, so that no client creates one of them.
-    for (const RestoredTopic& topic : plan_.topics) {
-      if (!topic.resumed) SYNOD_RETURN_IF_ERROR(CreateRestoredTopic(brokers_, topic, /*validate_only=*/false));
+    SYNOD_RETURN_IF_ERROR(CreateRestoredTopics(brokers_, plan_.topics));
+    SYNOD_ASSIGN_OR_RETURN(const RestoreState state, ReadRestoreState(znodes_));
+    for (RestoredTopic& topic : plan_.topics) {
+      if (!state.unfinished.contains(topic.name) || state.unfinished.at(topic.name).source_id != topic.RestoreId())
+        return absl::FailedPreconditionError("somebody else has deleted or finished the topic " + topic.name);
+      topic.id = state.topics.at(topic.name);
+    }
+    SYNOD_RETURN_IF_ERROR(StoreRecord());
+    SYNOD_RETURN_IF_ERROR(Fill());
+    if (plan_.topics.empty()) return absl::OkStatus();
+    SYNOD_RETURN_IF_ERROR(ListOpenTransactions());
+    if (o_.groups) {
+      const RestoredGroups groups = Groups();
+      SYNOD_RETURN_IF_ERROR(CommitRestoredGroups(brokers_, groups));
+      Say(env_, "step", "Committed the offsets of " + Counted(groups.size(), "group") + ".");
     }
     std::vector<client::Operation> promotions;
-    for (const RestoredTopic& topic : plan_.topics) {
-      SYNOD_RETURN_IF_ERROR(Fill(topic));
-      SYNOD_ASSIGN_OR_RETURN(const kafka::Topic filled, brokers_.Topic(topic.name));
-      promotions.push_back(client::Operation::Delete(broker::cluster::LinkedTopicPath(IdOfTopic(filled))));
-    }
-    if (o_.groups) SYNOD_RETURN_IF_ERROR(CommitGroups());
     if (broker::cluster::Loss loss = LossOfRestore(); !loss.ranges.empty())
       AddAcceptedLoss(std::move(loss), &promotions);
-    while (!promotions.empty()) {
-      const auto first =
-          promotions.end() - std::min<ptrdiff_t>(std::ssize(promotions), broker::cluster::Store::kMaxWrites);
-      SYNOD_RETURN_IF_ERROR(znodes_.Commit({first, promotions.end()}, "the restored topics"));
-      promotions.erase(first, promotions.end());
+    for (const RestoredTopic& topic : plan_.topics)
+      promotions.push_back(client::Operation::Delete(broker::cluster::LinkedTopicPath(topic.id)));
+    for (auto first = promotions.begin(), end = first; first != promotions.end(); first = end) {
+      end += std::min<ptrdiff_t>(promotions.end() - first, broker::cluster::Store::kMaxWrites);
+      SYNOD_RETURN_IF_ERROR(znodes_.Commit({first, end}, "the restored topics"));
     }
-    std::vector<std::string> names;
-    for (const RestoredTopic& topic : plan_.topics) {
-      names.push_back(topic.name);
-      if (topic.lifted.empty()) continue;
-      Say(env_, "note",
-          absl::StrCat("to turn retention on again: synod topic alter ", topic.name, " --config ",
-                       absl::StrJoin(topic.lifted, " --config ", absl::PairFormatter("="))));
-    }
-    Say(env_, "done", "Restored " + SomeNames(names) + ". Restart the producers before they write.");
     return absl::OkStatus();
+  }
+
+  absl::Status StoreRecord() {
+    return znodes_.Commit({client::Operation::Create(kRestoresPath, "", {.on_existing = client::OnExisting::kKeep}),
+                           client::Operation::Put(plan_.record_path, plan_.Record().Encode())},
+                          plan_.record_path);
+  }
+
+  // Also those of other commands whose topics this one has finished or replaced.
+  absl::Status ForgetRecords() {
+    SYNOD_ASSIGN_OR_RETURN(const RestoreState state, ReadRestoreState(znodes_));
+    std::vector<client::Operation> deletions;
+    for (const auto& [path, record] : state.records) {
+      const auto is_in = [&record = record](const RestoredTopic& topic) { return record.topics.contains(topic.name); };
+      if (path == plan_.record_path || (std::ranges::any_of(plan_.topics, is_in) && !state.HasUnfinished(record)))
+        deletions.push_back(client::Operation::Delete(path, -1, /*missing_ok=*/true));
+    }
+    return deletions.empty() ? absl::OkStatus() : znodes_.Commit(std::move(deletions), plan_.record_path);
   }
 
   // A complete copy under another name replaces nothing, so it is left out.
@@ -124,21 +191,92 @@ class TopicRestore {
     return loss;
   }
 
-  absl::Status Fill(const RestoredTopic& topic) {
-    SYNOD_RETURN_IF_ERROR(brokers_.Refresh(std::vector{topic.name}));
-    Progress bar(env_.ProgressStream(), "restore " + topic.name + ", bytes", topic.copy.bytes);
+  // Takes the damaged topics out of the plan.
+  absl::Status Fill() {
+    const std::vector<std::string> names = Names();
+    SYNOD_RETURN_IF_ERROR(brokers_.Refresh(names));
+    std::vector<const topic_backup::TopicCopy*> copies;
+    uint64_t bytes = 0;
+    for (const RestoredTopic& topic : plan_.topics) {
+      copies.push_back(&topic.copy);
+      bytes += topic.copy.bytes;
+    }
+    Progress bar(env_.ProgressStream(), "restore, bytes", bytes);
     const auto append = [&](const std::vector<topic_backup::Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
       if (env_.interrupted()) return absl::CancelledError("interrupted");
-      return AppendToRestoredTopic(brokers_, topic.name, appends);
+      return AppendToRestoredTopics(brokers_, names, appends);
     };
-    const absl::Status status = topic_backup::Restore(store_, topic.copy, append, [&bar](uint64_t bytes) {
-      bar.Advance(bytes);
-      return absl::OkStatus();
-    });
+    const auto advance = [&](uint64_t done) {
+      bar.Advance(done);
+      return env_.interrupted() ? absl::CancelledError("interrupted") : absl::OkStatus();
+    };
+    topic_backup::RestoreOptions options{.request_bytes = request_bytes_};
+    if (plan_.salvage) {
+      options.salvage = [&](const std::vector<topic_backup::SalvageGap>& gaps) {
+        bar.Wipe();
+        return ReportGaps(gaps);
+      };
+    }
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<absl::Status> outcomes,
+                           topic_backup::RestoreAll(store_, copies, append, advance, options));
     bar.Wipe();
-    if (!status.ok()) return {status.code(), absl::StrCat(topic.name, ": ", status.message())};
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (outcomes[i].ok()) {
+        Say(env_, "step",
+            names[i] + (salvaged_.contains(i) ? " has the rest of its records." : " has all its records."));
+        continue;
+      }
+      Say(env_, "error", absl::StrCat(names[i], ": ", outcomes[i].message()));
+      if (const absl::Status gone = CheckPointOf(plan_.topics[i]); !gone.ok())
+        Say(env_, "error", std::string(gone.message()));
+      damaged_.push_back(names[i]);
+    }
+    std::erase_if(plan_.topics,
+                  [this](const RestoredTopic& topic) { return std::ranges::count(damaged_, topic.name) > 0; });
+    return absl::OkStatus();
+  }
+
+  // Pruning deletes a point before its chunks, so this tells it from damage.
+  absl::Status CheckPointOf(const RestoredTopic& topic) {
+    const absl::Status status = store_->Get(topic.point.ToString(), /*tail=*/1).status();
+    if (!absl::IsNotFound(status)) return status;
+    point_is_gone_ = true;
+    return PointIsGone(o_, topic.name, topic.point.time_ms);
+  }
+
+  absl::Status ReportGaps(const std::vector<topic_backup::SalvageGap>& gaps) {
+    std::set<topic_backup::PointName> points;
+    for (const topic_backup::SalvageGap& gap : gaps) {
+      if (points.insert(plan_.topics[gap.topic].point).second)
+        SYNOD_RETURN_IF_ERROR(CheckPointOf(plan_.topics[gap.topic]));
+    }
+    broker::cluster::Loss loss{.kind = broker::cluster::kRestoreLoss};
+    size_t aborted = 0;
+    for (const topic_backup::SalvageGap& gap : gaps) {
+      const TopicPartition partition{plan_.topics[gap.topic].name, gap.partition};
+      Say(env_, "warning",
+          absl::StrCat(partition.ToString(), " lacks the offsets ", gap.from, " to ", gap.to - 1, ": ", gap.cause));
+      for (const int64_t from : gap.aborted_from) {
+        Say(env_, "warning",
+            absl::StrCat(partition.ToString(), ": the transaction from offset ", from,
+                         " is aborted, because its marker may have been in that gap"));
+      }
+      loss.Add({partition, gap.from, gap.to});
+      aborted += gap.aborted_from.size();
+      salvaged_.insert(gap.topic);
+    }
+    gaps_ += gaps.size();
+    loss.reason = absl::StrCat("`synod topic restore --salvage` left out these records",
+                               aborted == 0 ? "" : ", and aborted " + Counted(aborted, "open transaction"), ": ",
+                               gaps.front().cause);
+    std::vector<client::Operation> operations;
+    AddAcceptedLoss(std::move(loss), &operations);
+    return znodes_.Commit(std::move(operations), "the list of losses");
+  }
+
+  absl::Status ListOpenTransactions() {
     SYNOD_ASSIGN_OR_RETURN(const auto producers, brokers_.Retry([&] {
-      return RetryIfUnavailable(ProducersOf(brokers_, PartitionsOfTopics(brokers_, {topic.name})));
+      return RetryIfUnavailable(ProducersOf(brokers_, PartitionsOfTopics(brokers_, Names())));
     }));
     for (const PartitionProducer& producer : producers) {
       if (producer.open_from < 0) continue;
@@ -146,32 +284,6 @@ class TopicRestore {
           absl::StrCat(producer.partition.ToString(), ": the transaction of producer ", producer.id, " from offset ",
                        producer.open_from, " was open, and will be aborted"));
     }
-    Say(env_, "step", topic.name + " has all its records.");
-    return absl::OkStatus();
-  }
-
-  absl::Status CommitGroups() {
-    std::map<std::string, std::pair<Offsets, kafka::OffsetMetadata>> groups;
-    for (const RestoredTopic& topic : plan_.topics) {
-      for (const auto& [group, offsets] : topic.copy.groups) {
-        for (const auto& [partition, committed] : offsets) {
-          groups[group].first[{topic.name, partition}] = committed.offset;
-          groups[group].second[{topic.name, partition}] = committed.metadata;
-        }
-      }
-    }
-    for (const auto& entry : groups) {
-      const auto commit = [&]() -> absl::StatusOr<bool> {
-        SYNOD_ASSIGN_OR_RETURN(const GroupDescription described, DescribeGroup(brokers_, entry.first));
-        if (!described.members.empty())
-          return absl::FailedPreconditionError("it has members; stop them, or leave out --groups");
-        SYNOD_RETURN_IF_ERROR(CommitOffsets(brokers_, entry.first, entry.second.first, entry.second.second));
-        return true;
-      };
-      const absl::Status status = brokers_.Retry([&] { return RetryIfUnavailable(commit()); }).status();
-      if (!status.ok()) return {status.code(), absl::StrCat("group ", entry.first, ": ", status.message())};
-    }
-    Say(env_, "step", "Committed the offsets of " + Counted(groups.size(), "group") + ".");
     return absl::OkStatus();
   }
 
@@ -181,16 +293,24 @@ class TopicRestore {
   BrokerConnections& brokers_;
   ClusterZnodes znodes_;
   RestorePlan plan_;
+  size_t request_bytes_ = 0;
+  std::vector<std::string> damaged_;
+  std::set<size_t> salvaged_;  // the topics with gaps
+  size_t gaps_ = 0;
+  bool point_is_gone_ = false;
 };
 
 int RunTopicRestore(Environment& env, const TopicRestoreOptions& o, stores::ObjectStore* store) {
   if (!o.as.empty() && o.topics.size() != 1) return env.UsageError("--as needs exactly one TOPIC");
   if (o.as.starts_with("__")) return env.UsageError("--as " + o.as + ": names that begin with __ are reserved");
-  client::BlockingClient* const client = env.Session();
-  if (client == nullptr) return kExitUsage;
+  if (!o.chosen_groups.empty() && !o.groups && !o.groups_only)
+    return env.UsageError("--group needs --groups or --groups-only");
+  client::BlockingClient* const client = o.groups_only ? nullptr : env.Session();
+  if (client == nullptr && !o.groups_only) return kExitUsage;
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
-  const absl::Status status = TopicRestore(&env, o, store, access.brokers.get(), client).Run();
+  const absl::Status status = o.groups_only ? RestoreGroupOffsets(env, o, store, *access.brokers)
+                                            : TopicRestore(&env, o, store, access.brokers.get(), client).Run();
   if (status.ok()) return kExitOk;
   return env.interrupted() ? env.Interrupted("run the command again to go on") : env.Fail(status);
 }
@@ -204,15 +324,25 @@ void AddTopicRestoreVerb(CLI::App& topic, Environment& env, Run& run) {
   verb->add_option("TOPIC", o->topics, "Default: all topics of the restore point");
   verb->add_option("--as", o->as, "Give the one TOPIC this name")->type_name("NAME");
   verb->add_flag("--groups", o->groups, "Also commit the groups' offsets; the groups must have no members");
-  verb->add_option("--replication-factor", o->replication_factor, "Default: as in the backup")
-      ->check(CLI::Range(1, INT16_MAX).description(""));
-  verb->add_flag("--keep-retention", o->keep_retention, "Leave retention on, so that old records can expire at once");
-  verb->add_flag("--skip-existing", o->skip_existing, "Leave out the topics that exist, instead of refusing");
+  CLI::Option* groups_only =
+      verb->add_flag("--groups-only", o->groups_only, "Commit only the groups' offsets, in topics that exist");
+  verb->add_option("--group", o->chosen_groups, "Commit the offsets of this group only; repeatable")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+  for (CLI::Option* for_topics :
+       {verb->add_option("--replication-factor", o->replication_factor, "Default: as in the backup")
+            ->check(CLI::Range(1, INT16_MAX).description("")),
+        verb->add_flag("--keep-retention", o->keep_retention,
+                       "Leave retention on, so that old records can expire at once"),
+        verb->add_flag("--skip-existing", o->skip_existing, "Leave out the topics that exist, instead of refusing"),
+        verb->add_flag("--salvage", o->salvage, "Go on without the records of damaged objects, and report the gaps")})
+    for_topics->excludes(groups_only);
   verb->add_flag("--execute", o->execute, "Do it; otherwise only the plan is printed");
   verb->footer(
       "Examples:\n"
       "  synod topic restore /backups/topics orders --as orders-old --to-time 2026-03-01T14:30:00Z\n"
-      "  synod topic restore s3://backups/prod --store-config store.properties --groups --execute");
+      "  synod topic restore s3://backups/prod --store-config store.properties --groups --execute\n"
+      "  synod topic restore /backups/topics --groups-only --group billing --to-time=-2h");
   verb->callback([o, &env, &run] {
     run = [o, &env] {
       return o->Run(env, [&](stores::ObjectStore* store, Interrupts&) { return RunTopicRestore(env, *o, store); });

@@ -7,39 +7,57 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/cluster/link_znodes.h"
+#include "broker/tools/cli/backup/restore_record.h"
 #include "broker/tools/cli/backup/store_options.h"
-#include "broker/tools/cli/broker_connections.h"
-#include "broker/tools/cli/cluster_znodes.h"
 #include "broker/tools/client/configs.h"
 
 namespace synod::cli {
 
 struct TopicRestoreOptions : StoreOptions {
   std::vector<std::string> topics;
+  std::vector<std::string> chosen_groups;  // empty: all
   std::string as;
   int32_t replication_factor = 0;  // 0: as in the backup
-  bool groups = false, keep_retention = false, skip_existing = false, execute = false;
+  bool groups = false, groups_only = false;
+  bool keep_retention = false, skip_existing = false, salvage = false, execute = false;
 };
 
 struct RestoredTopic {
+  enum class Stage : uint8_t { kNew, kBegun, kFinished };
+
   std::string source, name;  // in the backup, and in the cluster
-  int64_t point_ms = 0;
-  broker::TopicId restore_id;  // tells this restore of it from any other
-  topic_backup::TopicCopy copy;
+  topic_backup::PointName point = {};
+  topic_backup::TopicCopy copy = {};  // with the chosen groups only
+  Stage stage = Stage::kNew;          // how far an interrupted run has come
+  broker::TopicId id = {};            // in the cluster, once it is created
   int32_t replicas = 0;
-  kafka::SettingValues settings;
-  kafka::SettingValues lifted;  // the retention that `settings` turn off
-  bool resumed = false;         // an interrupted restore has created it
+  kafka::SettingValues settings = {};
+  kafka::SettingValues lifted = {};  // the retention that `settings` turn off
+
+  // Tells this restore of it from any other.
+  broker::TopicId RestoreId() const;
 };
 
 struct RestorePlan {
-  std::vector<RestoredTopic> topics;
+  std::vector<RestoredTopic> topics;  // to be created or continued
+  std::vector<RestoredTopic> finished;
+  std::string record_path;  // the same for each run of the same command
+  bool salvage = false;
   std::vector<std::string> warnings;
+  std::vector<std::string> problems;  // why it cannot start
+
+  RestoreRecord Record() const;
+  // FailedPrecondition, with all of `problems`; OK if there is none.
+  absl::Status Refusal() const;
 };
 
-// It changes nothing. `brokers` has the metadata of all topics.
-absl::StatusOr<RestorePlan> PlanRestore(const TopicRestoreOptions& options, stores::ObjectStore* store,
-                                        const BrokerConnections& brokers, ClusterZnodes& znodes);
+// Both change nothing. The second is for --groups-only: it only chooses the copies.
+absl::StatusOr<RestorePlan> PlanRestore(Environment& env, const TopicRestoreOptions& options,
+                                        stores::ObjectStore* store, const RestoreState& state);
+absl::StatusOr<RestorePlan> PlanCopies(Environment& env, const TopicRestoreOptions& options,
+                                       stores::ObjectStore* store);
+
+// The FailedPrecondition for an unfinished restore whose point is gone.
+absl::Status PointIsGone(const TopicRestoreOptions& options, const std::string& topic, int64_t point_ms);
 
 }  // namespace synod::cli

@@ -1,7 +1,8 @@
-// The requests with which a restore creates a topic and fills it (P5).
+// The requests with which a restore creates its topics and fills them (P5).
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,11 +13,15 @@
 
 namespace synod::cli {
 
-// It takes only restored batches until its znode among the linked topics is deleted.
-absl::Status CreateRestoredTopic(BrokerConnections& brokers, const RestoredTopic& topic, bool validate_only);
+// Both concern those of `topics` that are new. Such a topic takes only restored batches until its znode among the
+// linked topics is deleted. The first creates nothing, and returns the controller's answers by name.
+absl::StatusOr<std::map<std::string, kafka::Outcome>> ValidateRestoredTopics(BrokerConnections& brokers,
+                                                                             const std::vector<RestoredTopic>& topics);
+absl::Status CreateRestoredTopics(BrokerConnections& brokers, const std::vector<RestoredTopic>& topics);
 
-// A topic_backup::Target. It outlasts elections for as long as `brokers` retries. `brokers` has the topic's metadata.
-absl::StatusOr<std::vector<int64_t>> AppendToRestoredTopic(BrokerConnections& brokers, const std::string& topic,
-                                                           const std::vector<topic_backup::Append>& appends);
+// A topic_backup::Target. It outlasts elections for as long as `brokers` retries. `brokers` has the topics' metadata.
+absl::StatusOr<std::vector<int64_t>> AppendToRestoredTopics(BrokerConnections& brokers,
+                                                            const std::vector<std::string>& topics,
+                                                            const std::vector<topic_backup::Append>& appends);
 
 }  // namespace synod::cli

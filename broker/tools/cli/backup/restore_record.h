@@ -1,0 +1,44 @@
+// What the ensemble knows of the restores that are under way (P11, docs/internals/formats/cluster_znodes.md).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "broker/cluster/link_znodes.h"
+#include "broker/tools/backup/format.h"
+#include "broker/tools/cli/cluster_znodes.h"
+
+namespace synod::cli {
+
+inline constexpr char kRestoresPath[] = "/synod/restores";
+
+// The topics and points that one command has chosen. It is stored before the first topic is created, and deleted last.
+struct RestoreRecord {
+  struct Topic {
+    topic_backup::PointName point;
+    broker::TopicId id = {};  // empty until all topics are created
+  };
+  std::map<std::string, Topic> topics;  // by the name in the cluster
+  bool salvage = false;
+
+  std::string Encode() const;
+};
+
+// From the znodes, because a broker's metadata lags, and lacks the topics that ACLs hide.
+struct RestoreState {
+  std::map<std::string, broker::TopicId> topics;                   // all but those that are being deleted
+  std::map<std::string, broker::cluster::LinkedTopic> unfinished;  // those that a restore has yet to finish
+  std::map<std::string, RestoreRecord> records;                    // by path
+
+  // Whether a restore has created this topic, and it has not been deleted since.
+  bool Has(const std::string& name, const RestoreRecord::Topic& topic) const;
+  bool HasUnfinished(const RestoreRecord& record) const;
+  // No topic of it is unfinished, and somebody has deleted one.
+  bool IsAbandoned(const RestoreRecord& record) const;
+};
+absl::StatusOr<RestoreState> ReadRestoreState(ClusterZnodes& znodes);
+
+}  // namespace synod::cli
