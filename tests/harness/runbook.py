@@ -55,7 +55,7 @@ class Machine:
         (self.state / "synod_2_amd64.deb").write_text("/run/programs")
         (self.state / "logins").symlink_to(fleet.path / "logins")
         shell = command_on(name, {"/etc/synod": self.etc, "/var/lib/synod": self.lib, "/var/log/synod": self.logs,
-                                  "/var/backups": self.backups, "/run/synod": self.state},
+                                  "/var/backups": self.backups, "/run/synod": self.state, **fleet.mounts},
                            ["env", "-i", "-C", "/run/synod", f"PATH=/run/synod/installed:{PATH}", "bash", "-euo", "pipefail"])
         self.login = fleet.path / "logins" / name
         shell[-1] += ' "$@"'
@@ -99,11 +99,17 @@ class Machine:
 
 
 class Fleet:
-    def __init__(self, site, programs="/run/programs", disk_mb=0):
-        self.path = Path(site.path)
-        (self.path / "logins").mkdir()
+    def __init__(self, site, programs="/run/programs", disk_mb=0, spare=False):
+        """Spare machines have the same host names, which lead to other addresses there."""
+        prefix = "spare-" if spare else ""
+        self.path = Path(site.path, "spare" if spare else "")
+        (self.path / "logins").mkdir(parents=True)
+        self.mounts = {"/etc/hosts": self.path / "hosts"} if spare else {}
+        if spare:
+            (self.path / "hosts").write_text(Path("/etc/hosts").read_text().replace("127.0.1.", "127.0.2."))
         self.machines = {name: Machine(self, name, programs, disk_mb) for name, _ in NAMES}
-        site.coordinators.update(self.machines)  # the site stops them, and prints their logs after a failure
+        # The site stops them, and prints their logs after a failure.
+        site.coordinators.update({prefix + name: machine for name, machine in self.machines.items()})
 
     def __getitem__(self, number):
         return self.machines[f"host{number}"]

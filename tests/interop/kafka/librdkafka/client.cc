@@ -2,6 +2,8 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
+#include <string>
 #include <utility>
 
 namespace synod::interop {
@@ -12,12 +14,23 @@ namespace {
   std::exit(2);
 }
 
+// The properties in the file that KCAT_CONFIG names, so that one file gives kcat and this driver their credentials.
+Properties WithSharedProperties(Properties properties) {
+  const char* const path = std::getenv("KCAT_CONFIG");
+  if (path == nullptr) return properties;
+  std::ifstream file(path);
+  if (!file) Refuse("cannot read the file of KCAT_CONFIG");
+  for (std::string name, value; std::getline(file, name, '=') && std::getline(file, value);)
+    properties.emplace(name, value);
+  return properties;
+}
+
 }  // namespace
 
 Client NewClient(rd_kafka_type_t type, const Properties& properties, Prepare prepare, void* opaque) {
   char why[512];
   rd_kafka_conf_t* conf = rd_kafka_conf_new();
-  for (const auto& [name, value] : properties) {
+  for (const auto& [name, value] : WithSharedProperties(properties)) {
     if (rd_kafka_conf_set(conf, name.c_str(), value.c_str(), why, sizeof why) != RD_KAFKA_CONF_OK) Refuse(why);
   }
   rd_kafka_conf_set_opaque(conf, opaque);
