@@ -1,8 +1,24 @@
 #include "coordinator/cli/store_arguments.h"
 
+#include <mutex>
+#include <ostream>
+
+#include "coordinator/base/printable.h"
 #include "coordinator/cli/commands.h"
 
 namespace synod::cli {
+namespace {
+
+// As Environment::Notice, but from any thread: it leaves the output stream alone, and writes its line at once.
+void WarnAboutStore(Environment& env, const std::string& text) {
+  if (env.settings.json) return;
+  static auto* const kMutex = new std::mutex;
+  const std::lock_guard lock(*kMutex);
+  const std::string clear_progress = env.io.err_is_terminal ? "\r\x1b[K" : "";
+  env.io.err << clear_progress + "synod: warning: " + Printable(text) + "\n" << std::flush;
+}
+
+}  // namespace
 
 void StoreArguments::AddFileOptions(CLI::App* verb) {
   verb->add_option("--store-config", config_file, "For a bucket: its endpoint and keys")->type_name("FILE");
@@ -19,7 +35,8 @@ absl::StatusOr<std::unique_ptr<stores::ObjectStore>> StoreArguments::Open(Enviro
                             .config_file = config_file,
                             .key_file = key_file,
                             .retry_for = env.settings.timeout,
-                            .cancelled = [&interrupts] { return interrupts.interrupted(); }});
+                            .cancelled = [&interrupts] { return interrupts.interrupted(); },
+                            .warn = [&env](const std::string& text) { WarnAboutStore(env, text); }});
 }
 
 }  // namespace synod::cli

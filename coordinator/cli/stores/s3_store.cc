@@ -1,118 +1,101 @@
 #include "coordinator/cli/stores/s3_store.h"
 
-#include <curl/curl.h>
-#include <expat.h>
-#include <openssl/sha.h>
-
 #include <algorithm>
-#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/cli/stores/s3_config.h"
+#include "coordinator/cli/stores/s3_credentials.h"
+#include "coordinator/cli/stores/s3_http.h"
 
 namespace synod::stores {
 namespace {
 
-constexpr int kS3Attempts = 4;
-constexpr long kS3ConnectSeconds = 10;
-// A request ends if it moves less than this for so long.
-constexpr long kS3SlowBytesPerSecond = 1000, kS3SlowSeconds = 30;
+constexpr absl::Duration kS3ConfigAge = absl::Seconds(1);
+// Amazon allows 15 minutes, and some services less.
+constexpr absl::Duration kS3SuspectSkew = absl::Minutes(4);
 
-// The texts of a document's elements, by their names.
-struct XmlTexts {
-  std::map<std::string, std::vector<std::string>> texts;
-  std::string pending;
-  bool well_formed = false;
-
-  std::string First(const std::string& name) const { return texts.contains(name) ? texts.at(name).front() : ""; }
-};
-
-XmlTexts ParseXml(const std::string& document) {
-  XmlTexts xml;
-  const std::unique_ptr<XML_ParserStruct, decltype(&XML_ParserFree)> parser(XML_ParserCreate(nullptr), &XML_ParserFree);
-  if (parser == nullptr) return xml;
-  XML_SetUserData(parser.get(), &xml);
-  XML_SetElementHandler(
-      parser.get(), [](void* to, const char*, const char**) { static_cast<XmlTexts*>(to)->pending.clear(); },
-      [](void* to, const char* name) {
-        auto* const found = static_cast<XmlTexts*>(to);
-        found->texts[name].push_back(std::exchange(found->pending, ""));
-      });
-  XML_SetCharacterDataHandler(parser.get(), [](void* to, const char* text, int size) {
-    static_cast<XmlTexts*>(to)->pending.append(text, size);
-  });
-  xml.well_formed = XML_Parse(parser.get(), document.data(), static_cast<int>(document.size()), 1) == XML_STATUS_OK;
-  return xml;
+// Whether the status says so, and the body does not contradict it. An object's bytes may be anything.
+bool IsS3Success(const S3Request& request, const S3Response& response) {
+  if (response.http < 200 || response.http >= 300) return false;
+  if (response.body.empty() || (request.method == "GET" && request.query.empty())) return true;
+  return !absl::StrContains(response.body, "<Error") && !absl::StrContains(response.body, "<html");
 }
 
-std::string Sha256Hex(std::string_view bytes) {
-  unsigned char digest[SHA256_DIGEST_LENGTH];
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest);
-  return absl::BytesToHexString({reinterpret_cast<const char*>(digest), sizeof digest});
-}
-
-size_t AppendResponse(char* data, size_t /*one*/, size_t size, void* target) {
-  auto* const body = static_cast<std::string*>(target);
-  if (body->size() + size > kObjectBytesMax) return 0;
-  body->append(data, size);
-  return size;
-}
-
-int AskCancelled(void* cancelled, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
-  return (*static_cast<std::function<bool()>*>(cancelled))() ? 1 : 0;
-}
-
-absl::Status StatusOfResponse(long http, const std::string& body) {
-  if (http >= 200 && http < 300) return absl::OkStatus();
-  const XmlTexts xml = ParseXml(body);
-  const std::string code = xml.First("Code");
-  const std::string text = Printable(absl::StrCat("HTTP ", http, " ", code, " ", xml.First("Message")).substr(0, 300));
+// `skew` is how far the request's time was ahead of the service's.
+absl::Status StatusOfS3Error(const S3Config& config, const S3Response& response, const Secret& token,
+                             absl::Duration skew) {
+  const XmlTexts xml(response.body);
+  const long http = response.http;
+  const std::string code = xml.First("Code"), text = DescribeS3Error(http, xml, token);
   if (http == 404 && code != "NoSuchBucket") return absl::NotFoundError(text);
-  if (http == 401 || http == 403)
-    return absl::PermissionDeniedError(text +
-                                       "; check the keys in --store-config, and the bucket's permissions and quota");
-  if (http >= 500 || http == 408 || http == 429 || code == "RequestTimeout") return absl::UnavailableError(text);
-  return absl::FailedPreconditionError(text + "; check the bucket, and the endpoint and region in --store-config");
+  // Amazon has no quotas, and the other services do not agree on a code. Garage says it only in the message.
+  if (http == 507 || absl::StrContains(code, "QuotaExceeded") || absl::StrContains(text, "quota is reached"))
+    return absl::ResourceExhaustedError(text + "; the bucket is full: raise its quota, or lower --keep");
+  if (http < 300 || IsPassingS3Error(http, code)) return absl::UnavailableError(text);
+  const std::string region = response.bucket_region.empty() ? xml.First("Region") : response.bucket_region;
+  if (!region.empty() && region != config.region && http <= 400)
+    return absl::FailedPreconditionError(absl::StrCat(text, "; the bucket is in the region ",
+                                                      Printable(region.substr(0, 64)), ", not ", config.region,
+                                                      ": correct region and endpoint in --store-config"));
+  if (code == "ExpiredToken" || code == "TokenRefreshRequired")
+    return absl::UnavailableError(text + "; renew the credentials that --store-config names");
+  if (code == "RequestTimeTooSkewed" || (code.starts_with("Invalid") && absl::AbsDuration(skew) > absl::Hours(24)))
+    return absl::PermissionDeniedError(absl::StrCat(
+        text, "; this host's clock is ", absl::FormatDuration(absl::Trunc(absl::AbsDuration(skew), absl::Seconds(1))),
+        skew > absl::ZeroDuration() ? " ahead of" : " behind",
+        " the service's: correct it, or set correct.clock.skew=true in --store-config"));
+  if (code.starts_with("KMS.") || absl::StrContains(text, "kms:"))
+    return absl::PermissionDeniedError(text + "; check sse.kms.key.id, and allow kms:GenerateDataKey and kms:Decrypt");
+  if (code == "InvalidObjectState")
+    return absl::FailedPreconditionError(text + "; the object is archived: restore it, and remove the lifecycle rule");
+  if (http == 401 || http == 403 || code == "InvalidToken")
+    return absl::PermissionDeniedError(
+        absl::StrCat(text, "; check the keys in --store-config, and the bucket's permissions and quota",
+                     code == "AccessDenied" ? " (without s3:ListBucket, a missing object gives this error too)" : ""));
+  return absl::FailedPreconditionError(
+      text + "; check the bucket, and endpoint, region and addressing.style in --store-config");
 }
 
 class S3Store final : public ObjectStore {
  public:
-  using Handle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
-
   // `prefix` is empty, or ends in '/'.
-  S3Store(Handle curl, std::string bucket, std::string prefix, std::string config_file, S3Config config,
-          std::function<bool()> cancelled)
-      : curl_(std::move(curl)),
-        bucket_(std::move(bucket)),
+  S3Store(std::string bucket, std::string prefix, const StoreSettings& settings, const S3Config& config)
+      : bucket_(std::move(bucket)),
         prefix_(std::move(prefix)),
-        config_file_(std::move(config_file)),
-        config_(std::move(config)),
-        cancelled_(std::move(cancelled)) {}
+        settings_(settings),
+        parallelism_(config.parallel_requests),
+        connections_(settings.cancelled),
+        expiring_(&clock_, settings.warn),
+        config_(std::make_shared<S3Config>(config)),
+        config_read_(clock_.Monotonic()) {}
 
   absl::Status Put(const std::string& name, std::string_view bytes) override {
-    return Send(name, {"PUT", "/" + prefix_ + name, bytes}).status();
+    return Send(name, {"PUT", "", "/" + prefix_ + name, "", bytes}).status();
   }
 
   absl::StatusOr<std::string> Get(const std::string& name, size_t tail) override {
-    SYNOD_ASSIGN_OR_RETURN(std::string bytes, Send(name, {"GET", "/" + prefix_ + name, "", tail}));
+    SYNOD_ASSIGN_OR_RETURN(std::string bytes, Send(name, {"GET", "", "/" + prefix_ + name, "", "", {}, tail}));
     if (tail > 0 && bytes.size() > tail) bytes.erase(0, bytes.size() - tail);  // the range was ignored
     return bytes;
   }
 
   absl::Status ListAfter(const std::string& folder, const std::string& after, Visit visit) override {
     for (std::string token;;) {
-      // libcurl signs the query as it is, so it must be sorted and encoded.
-      const std::string query = absl::StrCat("?", token.empty() ? "" : "continuation-token=" + Encoded(token) + "&",
-                                             "list-type=2&prefix=", Encoded(prefix_ + folder));
-      SYNOD_ASSIGN_OR_RETURN(const std::string body, Send(folder, {"GET", query}));
-      XmlTexts xml = ParseXml(body);
+      const std::string query =
+          absl::StrCat(token.empty() ? "" : "continuation-token=" + UrlEncoded(token) + "&",
+                       "list-type=2&prefix=", UrlEncoded(prefix_ + folder),
+                       after.empty() || !token.empty() ? "" : "&start-after=" + UrlEncoded(prefix_ + after));
+      SYNOD_ASSIGN_OR_RETURN(const std::string body, Send(folder, {"GET", "", "", query}));
+      XmlTexts xml(body);
       const bool more = xml.First("IsTruncated") == "true";
       const std::string next = xml.First("NextContinuationToken");
       if (!xml.well_formed || !xml.texts.contains("ListBucketResult") || (more && (next.empty() || next == token)))
@@ -127,7 +110,7 @@ class S3Store final : public ObjectStore {
   }
 
   absl::Status Delete(const std::string& name) override {
-    absl::Status status = Send(name, {"DELETE", "/" + prefix_ + name}).status();
+    absl::Status status = Send(name, {"DELETE", "", "/" + prefix_ + name}).status();
     return absl::IsNotFound(status) ? absl::OkStatus() : status;
   }
 
@@ -135,96 +118,106 @@ class S3Store final : public ObjectStore {
     return absl::StrCat("s3://", bucket_, "/", prefix_, name);
   }
 
+  int parallelism() const override { return parallelism_; }
+
+  std::optional<int64_t> WallMillis() const override {
+    const std::lock_guard lock(mutex_);
+    if (!date_.has_value()) return std::nullopt;
+    return absl::ToInt64Milliseconds(*date_ + clock_.Monotonic());
+  }
+
  private:
-  struct Request {
-    std::string method;
-    std::string target;  // what follows the bucket in the URL
-    std::string_view body = "";
-    size_t tail = 0;
+  // What a request is signed with.
+  struct Signer {
+    std::shared_ptr<const S3Config> config;
+    S3Credentials credentials;
+    absl::Duration clock_offset;  // from this host's clock
   };
 
-  std::string Encoded(const std::string& text) const {
-    const std::unique_ptr<char, decltype(&curl_free)> escaped(
-        curl_easy_escape(curl_.get(), text.data(), static_cast<int>(text.size())), &curl_free);
-    return escaped == nullptr ? "" : escaped.get();
+  absl::Time HostNow() const { return absl::FromUnixMillis(clock_.WallMillis()); }
+  absl::Time ServiceNow() const { return absl::FromUnixMillis(WallMillis().value_or(clock_.WallMillis())); }
+
+  std::shared_ptr<const S3Config> Config(absl::Duration oldest) {
+    const std::lock_guard lock(mutex_);
+    if (clock_.Monotonic() - config_read_ < oldest) return config_;
+    config_read_ = clock_.Monotonic();
+    // A file that is being rewritten leaves the keys as they were.
+    if (absl::StatusOr<S3Config> config = ReadS3Config(settings_.config_file); config.ok())
+      config_ = std::make_shared<S3Config>(*std::move(config));
+    return config_;
   }
 
-  absl::StatusOr<std::string> Send(const std::string& name, const Request& request) {
-    for (int attempt = 1;; ++attempt) {
-      // A file that is being rewritten leaves the keys as they were.
-      if (absl::StatusOr<S3Config> config = ReadS3Config(config_file_); config.ok()) config_ = *std::move(config);
-      std::string response;
-      const absl::Status status = Perform(request, &response);
-      if (status.ok()) return response;
-      if (!absl::IsUnavailable(status) || attempt == kS3Attempts)
-        return absl::Status(status.code(), absl::StrCat(Where(name), ": ", status.message()));
-      absl::SleepFor(absl::Milliseconds(100 << attempt));
-    }
+  absl::StatusOr<Signer> CurrentSigner(absl::Duration oldest_config) {
+    const std::shared_ptr<const S3Config> config = Config(oldest_config);
+    Signer signer{config, config->credentials,
+                  config->correct_clock_skew ? ServiceNow() - HostNow() : absl::ZeroDuration()};
+    if (!signer.credentials.access_key_id.empty()) return signer;
+    const auto fetch = [&] { return FetchCredentials(*config, &connections_, settings_.cancelled); };
+    SYNOD_ASSIGN_OR_RETURN(signer.credentials, expiring_.Get(ServiceNow(), fetch));
+    return signer;
   }
 
-  absl::Status Perform(const Request& request, std::string* response) {
-    if (cancelled_()) return absl::CancelledError("interrupted");
-    std::vector<std::string> lines = {"x-amz-content-sha256: " + Sha256Hex(request.body)};
-    if (!config_.session_token.empty()) lines.push_back("x-amz-security-token: " + config_.session_token.Reveal());
-    if (request.method == "PUT") lines.emplace_back("Content-Type: application/octet-stream");
-    std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(nullptr, &curl_slist_free_all);
-    for (const std::string& line : lines) headers.reset(curl_slist_append(headers.release(), line.c_str()));
-    char error[CURL_ERROR_SIZE] = "";
-    CURL* const curl = curl_.get();
-    curl_easy_reset(curl);  // keeps the connection
-    curl_easy_setopt(curl, CURLOPT_URL, absl::StrCat(config_.endpoint, "/", bucket_, request.target).c_str());
-    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
-    curl_easy_setopt(curl, CURLOPT_AWS_SIGV4, absl::StrCat("aws:amz:", config_.region, ":s3").c_str());
-    curl_easy_setopt(curl, CURLOPT_USERNAME, config_.access_key_id.c_str());
-    curl_easy_setopt(curl, CURLOPT_PASSWORD, config_.secret_access_key.Reveal().c_str());
-    curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_SSLVERSION, static_cast<long>(CURL_SSLVERSION_TLSv1_2));
-    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, kS3ConnectSeconds);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, kS3SlowBytesPerSecond);
-    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, kS3SlowSeconds);
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, &AppendResponse);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
-    curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, &AskCancelled);
-    curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &cancelled_);
-    if (request.tail > 0) curl_easy_setopt(curl, CURLOPT_RANGE, absl::StrCat("-", request.tail).c_str());
-    if (request.method == "PUT") {
-      curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
-      curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.data());
+  absl::StatusOr<S3Response> SendSigned(const Signer& signer, S3Request request) {
+    const S3Config& config = *signer.config;
+    request.origin = config.endpoint;
+    if (config.virtual_host) request.origin.insert(request.origin.find("://") + 3, bucket_ + ".");
+    if (!config.virtual_host) request.path.insert(0, "/" + bucket_);
+    if (request.path.empty()) request.path = "/";
+    if (request.method == "PUT") request.headers["content-type"] = "application/octet-stream";
+    if (request.method == "PUT" && !config.kms_key_id.empty()) {
+      request.headers["x-amz-server-side-encryption"] = "aws:kms";
+      request.headers["x-amz-server-side-encryption-aws-kms-key-id"] = config.kms_key_id;
     }
-    if (!config_.ca_file.empty()) {
-      curl_easy_setopt(curl, CURLOPT_CAINFO, config_.ca_file.c_str());
-      curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    SignS3Request(signer.credentials, config.region, HostNow() + signer.clock_offset, &request);
+    absl::StatusOr<S3Response> response = connections_.Send(config, request);
+    const std::lock_guard lock(mutex_);
+    if (response.ok() && response->date.has_value()) date_ = response->date;
+    return response;
+  }
+
+  absl::StatusOr<std::string> Exchange(S3Request request) {
+    SYNOD_ASSIGN_OR_RETURN(Signer signer, CurrentSigner(kS3ConfigAge));
+    SYNOD_ASSIGN_OR_RETURN(S3Response response, SendSigned(signer, request));
+    if (response.http == 400 || response.http == 401 || response.http == 403) {
+      // Once more, if there are newer keys or the service has just told its time.
+      expiring_.Refused(signer.credentials);
+      SYNOD_ASSIGN_OR_RETURN(const Signer renewed, CurrentSigner(absl::ZeroDuration()));
+      if (renewed.credentials != signer.credentials ||
+          absl::AbsDuration(renewed.clock_offset - signer.clock_offset) > kS3SuspectSkew) {
+        signer = renewed;
+        SYNOD_ASSIGN_OR_RETURN(response, SendSigned(signer, request));
+      }
     }
-    const CURLcode code = curl_easy_perform(curl);
-    const std::string why = Printable(error[0] != '\0' ? error : curl_easy_strerror(code));
-    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, static_cast<char*>(nullptr));
-    if (code == CURLE_ABORTED_BY_CALLBACK) return absl::CancelledError("interrupted");
-    if (code == CURLE_WRITE_ERROR) return absl::DataLossError("it is larger than any object of a backup");
-    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-      return absl::FailedPreconditionError(why + "; check endpoint and ca.file in --store-config");
-    if (code != CURLE_OK) return absl::UnavailableError(why);
-    long http = 0;
-    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &http);
-    if (http != 416 || request.tail == 0) return StatusOfResponse(http, *response);
     // Some services refuse a range that is longer than the object.
-    response->clear();
-    return Perform({request.method, request.target}, response);
+    if (response.http == 416 && std::exchange(request.tail, 0) > 0) return Exchange(request);
+    if (IsS3Success(request, response)) return std::move(response.body);
+    return StatusOfS3Error(*signer.config, response, signer.credentials.session_token,
+                           HostNow() + signer.clock_offset - ServiceNow());
   }
 
-  const Handle curl_;
-  const std::string bucket_, prefix_, config_file_;
-  S3Config config_;
-  std::function<bool()> cancelled_;
+  // The request's path is what follows the bucket.
+  absl::StatusOr<std::string> Send(const std::string& name, S3Request request) {
+    absl::StatusOr<std::string> body = Exchange(std::move(request));
+    if (body.ok()) return body;
+    return absl::Status(body.status().code(), absl::StrCat(Where(name), ": ", body.status().message()));
+  }
+
+  const std::string bucket_, prefix_;
+  const StoreSettings settings_;
+  const int parallelism_;
+  const SystemClock clock_{};
+  S3Connections connections_;
+  CredentialCache expiring_;
+  mutable std::mutex mutex_;  // guards what follows
+  std::shared_ptr<const S3Config> config_;
+  absl::Duration config_read_;
+  std::optional<absl::Duration> date_;  // as in S3Response
 };
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url, const std::string& config_file,
-                                                         std::function<bool()> cancelled) {
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const StoreSettings& settings) {
+  const std::string& url = settings.location;
   std::string path = url.substr(url.find("://") + 3);
   if (!path.ends_with('/')) path += '/';
   const auto plain = [](unsigned char c) {
@@ -234,14 +227,11 @@ absl::StatusOr<std::unique_ptr<ObjectStore>> OpenS3Store(const std::string& url,
   if (!std::ranges::all_of(path, plain) || rooted.find("//") != std::string::npos ||
       rooted.find("/.") != std::string::npos)
     return absl::InvalidArgumentError("'" + url + "' is not s3://BUCKET/PREFIX, of letters, digits, '-', '_' and '.'");
-  if (config_file.empty())
+  if (settings.config_file.empty())
     return absl::InvalidArgumentError(url + " needs --store-config FILE, with the endpoint and the keys");
-  SYNOD_ASSIGN_OR_RETURN(S3Config config, ReadS3Config(config_file));
-  S3Store::Handle curl(curl_easy_init(), &curl_easy_cleanup);
-  if (curl == nullptr) return absl::InternalError("libcurl cannot start");
+  SYNOD_ASSIGN_OR_RETURN(const S3Config config, ReadS3Config(settings.config_file));
   const size_t slash = path.find('/');
-  return std::make_unique<S3Store>(std::move(curl), path.substr(0, slash), path.substr(slash + 1), config_file,
-                                   std::move(config), std::move(cancelled));
+  return std::make_unique<S3Store>(path.substr(0, slash), path.substr(slash + 1), settings, config);
 }
 
 }  // namespace synod::stores
