@@ -3,6 +3,7 @@ import json
 import re
 import subprocess
 import sys
+import time
 import urllib.parse
 from pathlib import Path
 
@@ -34,7 +35,7 @@ CASES = [
     ("", "coordinator", {"synod_last_index": 7, "synod_applied_index": 7, "fsynctime_count": 5, "fsynctime_sum": 5000}),  # idle
     ("", "coordinator", {"up/3": "1x88 0 0", "synced_followers/1": "2x88 1 1", "synod_term": "1x88 2 2"}),  # a restart
     ("", "coordinator", {"quorum_size": 1, "synced_followers/1": 0}),
-    ("", "broker", {"synod_broker_under_replicated_partitions/1": "0x85 4x4"}),
+    ("", "broker", {"synod_broker_under_replicated_partitions/1": "0x85 4x4", "synod_broker_restoring_topics": "0x60 2x29"}),
     ("NoQuorum", "coordinator", {"synod_ready": 0}),
     ("NoQuorum CoordinatorDown", "coordinator", {"up": 0, "synod_ready": None}),
     ("CoordinatorDown QuorumAtRisk", "coordinator", {"up/3": 0, "synced_followers/1": 1}),
@@ -63,8 +64,12 @@ CASES = [
     ("CoordinatorDiverged", "coordinator", {"synod_diverged/3": 1}),
     ("BackupOld", "coordinator", {"synod_backup_last_success_timestamp_seconds": -26 * 3600,
                                   "synod_backup_last_success_timestamp_seconds/2": -26 * 3600}),
-    ("", "coordinator", {"synod_archive_timestamp_seconds/1": "0+60x90"}),
+    ("", "coordinator", {"synod_archivers/1": 1, "synod_archive_timestamp_seconds/1": "0+60x90"}),
     ("ArchiveBehind", "coordinator", {"synod_archive_timestamp_seconds/1": 60}),
+    # An archive that has never stored anything, and a record that only one server's clock shows to be overdue.
+    ("ArchiveBehind BackupOverdue", "coordinator", {"synod_archivers/1": 1, "synod_continuous_backup_overdue/2": 1}),
+    ("", "coordinator", {"synod_archivers/1": "0x83 1x6", "synod_continuous_backup_overdue": "1x85 0x4"}),  # both have just started
+    ("RestoreUnfinished", "broker", {"synod_broker_restoring_topics": 2}),
     ("BrokerDown", "broker", {"up/2": 0}),
     ("BrokerNotReady", "broker", {"synod_broker_ready/2": 0}),
     ("NoController", "broker", {"synod_broker_controller": -1}),
@@ -189,6 +194,8 @@ def prometheus_answers_every_query_from_a_running_cluster(site):
         link = {"version": 1, "source_cluster": "", "topics": "", "groups": "", "replication_factor": 0, "throttle": 0}
         site.synod("create", "-p", "/synod/links/other", json.dumps(link))
         site.synod("backup", Path(site.path, "backup"), admin=True)
+        record = f"store=s3://backups\nevery_ms=3600000\nstored_ms={int(time.time() * 1000)}\n"
+        site.synod("create", "-p", "/zookeeper/backups/ensemble-00000000", record, admin=True)
         eventually(lambda: has_data("count(up == 1) == 5"), "Prometheus has scraped every server", DEADLINE_SECONDS)
         try:
             eventually(all_answered, "every query has data", DEADLINE_SECONDS)

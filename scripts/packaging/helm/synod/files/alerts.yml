@@ -161,11 +161,20 @@ groups:
       - alert: SynodArchiveBehind
         expr: >-
           time() - (max by (synod_cluster) (max_over_time(synod_archive_timestamp_seconds{job="synod-coordinator"}[1d])) > 0) > 300
+          or max by (synod_cluster) (max_over_time(synod_archive_timestamp_seconds{job="synod-coordinator"}[1d])) == 0
+          and max by (synod_cluster) (min_over_time(synod_archivers{job="synod-coordinator"}[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The log archive is {{ $value | humanizeDuration }} behind"
+          summary: "The log archive {{ if $value }}is {{ $value | humanizeDuration }} behind{{ else }}has stored nothing yet{{ end }}"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#back-up
+      - alert: SynodBackupOverdue
+        expr: max by (synod_cluster, id, kind, store) (synod_continuous_backup_overdue{job="synod-coordinator"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup of the {{ $labels.kind }} to {{ $labels.store }} has stopped or keeps failing"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#overdue-backup
   - name: synod-brokers
     rules:
       - alert: SynodBrokerDown
@@ -244,6 +253,13 @@ groups:
         annotations:
           summary: "Link {{ $labels.link }} is {{ $value }} s behind its source on broker {{ $labels.instance }}"
           runbook_url: file:///usr/share/doc/synod/links.md#lag-and-faults
+      - alert: SynodRestoreUnfinished
+        expr: max by (synod_cluster) (synod_broker_restoring_topics{job="synod-broker"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The restore of {{ $value }} topics has not ended; if `synod topic restore` has stopped, run it again"
+          runbook_url: file:///usr/share/doc/synod/topic_backup.md#restore-topics
       - alert: SynodLogDirectoryOffline
         expr: avg_over_time(synod_broker_log_dir_offline{job="synod-broker"}[5m]) > 0.25
         for: 1m
