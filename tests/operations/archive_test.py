@@ -133,13 +133,26 @@ def another_history_starts_a_new_chain(site):
         start_from_the_copy(10)
         eventually(lambda: archived(site, directory, chains=2)[1]["entries"] > 0, "entries follow the backup", DEADLINE)
         start_from_the_copy(40)
-        archived(site, directory, chains=3)
+        eventually(lambda: archived(site, directory, chains=3)[2]["entries"] > 0, "entries follow the backup", DEADLINE)
         check("differs from the archive's" in archiver.output(), "the other history is reported")
 
         server.lose_disk()
         server.start().wait_ready()
-        first, *_, last = archived(site, directory, chains=4)
-        check(first["ensemble_id"] != last["ensemble_id"] and "ensemble id has changed" in archiver.output(), "a new id is reported")
+        check(archiver.wait() == 1 and "ensemble id has changed" in archiver.output() and "--take-over" in archiver.output(),
+              "P7: another lineage is refused")
+    chains = verify(directory)
+    equal(len(chains), 3, "chains")
+    site.synod("backup", directory, "--take-over", admin=True)
+    earlier = directory / f"lineage-{chains[0]['lineage_id']}"
+    equal(verify(earlier), chains, "the earlier lineage")
+    with Background(site, "--follow", directory):
+        archived(site, directory)
+
+    # A restore would refuse the first of these directories, and miss the newest chain of the second.
+    shutil.copy(min(earlier.glob("*.backup")), directory)
+    check("unrelated ensembles" in run("synod", "backup", "--verify", directory, code=1).stderr, "two lineages do not verify")
+    max(earlier.glob("*.backup")).unlink()
+    check("has no backup before it" in run("synod", "backup", "--verify", earlier, code=1).stderr, "a log alone does not verify")
 
 
 if __name__ == "__main__":

@@ -5,18 +5,19 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
+#include "coordinator/base/absl_view.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/format.h"
 
 namespace synod::cli {
 namespace {
 
 constexpr absl::Duration kArchivePollInterval = absl::Milliseconds(100);
-// An idle archiver asks for a quorum's confirmation this often, which also tells it that its server is cut off.
+// The archiver asks for a quorum's confirmation this often, which also tells it that its server is cut off.
 constexpr absl::Duration kArchiveConfirmInterval = absl::Seconds(1);
 constexpr absl::Duration kArchiveRetryDelay = absl::Milliseconds(500);
-constexpr absl::Duration kArchiveBackupRetryDelay = absl::Minutes(1);
+constexpr absl::Duration kArchiveRetryDelayMax = absl::Minutes(1);
 
 bool IsRejection(const absl::Status& status) {
   return absl::IsPermissionDenied(status) || absl::IsUnauthenticated(status);
@@ -24,60 +25,137 @@ bool IsRejection(const absl::Status& status) {
 
 }  // namespace
 
-Archiver::Archiver(Environment* env, BackupClient* client, backup::ArchiveWriter* archive, Interrupts* interrupts,
-                   uint64_t id, absl::Duration backup_every)
-    : env_(*env), client_(*client), archive_(*archive), interrupts_(*interrupts), id_(id), backup_every_(backup_every) {
-  const absl::Duration age = absl::Now() - absl::FromUnixMillis(archive_.last_backup_ms());
-  next_backup_ = client::MonotonicNow() + backup_every_ - std::max(age, absl::ZeroDuration());
-}
+Archiver::Archiver(Environment* env, BackupClient* client, BackupTarget* target, BackupRecorder* recorder,
+                   Interrupts* interrupts, Options options)
+    : env_(*env),
+      client_(*client),
+      target_(*target),
+      archive_(target->archive()),
+      clock_(target->clock()),
+      recorder_(*recorder),
+      interrupts_(*interrupts),
+      options_(options) {}
 
 absl::Status Archiver::Run() {
-  if (!archive_.damage().ok())
-    Report(absl::DataLossError(absl::StrCat(archive_.damage().message(), "; starting a new chain with a new backup")));
+  if (!archive_.position()) next_chain_ = EnsembleId(0);
+  if (!archive_.damage().ok()) EndChain(std::string(archive_.damage().message()), EnsembleId(0));
+  if (!next_chain_) {
+    clock_.Refresh(target_.newest_ms());
+    const int64_t now_ms = clock_.Now().now_ms;
+    stored_ms_ = complete_ms_ = archive_.position()->time_ms <= now_ms ? archive_.position()->time_ms : 0;
+    // A backup that is dated in the future has an unknown age.
+    const absl::Duration age = absl::Milliseconds(now_ms - archive_.last_backup_ms());
+    if (age > -stores::kClockTolerance)
+      next_backup_ = client::MonotonicNow() + options_.backup_every - std::max(age, absl::ZeroDuration());
+  }
   while (true) {
     absl::Status status = Step();
     if (status.ok()) status = UploadIfDue();
     if (interrupts_.interrupted()) return absl::OkStatus();
-    SYNOD_RETURN_IF_ERROR(status);
+    if (status.ok()) continue;
+    // A refused archiver must not make the ensemble expect a backup that it has never had.
+    if (started_ || !target_.refused() || recorder_.ReadRecordedMs() != 0) recorder_.Failed(status);
+    return status;
   }
 }
 
 absl::Status Archiver::Step() {
-  if (!archive_.position()) return TakeBackup(/*new_chain=*/true, EnsembleId(0));
+  // A new chain waits for the rest of the old one, and for the delay after a failure.
+  if (spool_full_ || (next_chain_ && (unuploaded_ || client::MonotonicNow() < next_upload_))) {
+    interrupts_.WaitFor(kArchivePollInterval);
+    return absl::OkStatus();
+  }
+  if (next_chain_) return StartChain();
+  clock_.Refresh(target_.newest_ms());
   if (server_.empty()) return FindServer();
-  const absl::StatusOr<v1::ReadLogReply> reply =
-      Read(server_, client::MonotonicNow() - last_stored_ >= kArchiveConfirmInterval);
+  const bool confirm = client::MonotonicNow() >= next_confirmation_;
+  const absl::StatusOr<v1::ReadLogReply> reply = Read(server_, confirm);
   if (!reply.ok()) {
     server_.clear();
     interrupts_.WaitFor(kArchivePollInterval);
     return absl::OkStatus();
   }
+  if (confirm) next_confirmation_ = client::MonotonicNow() + kArchiveConfirmInterval;
   SYNOD_RETURN_IF_ERROR(Store(*reply));
   if (reply->more()) return absl::OkStatus();
-  if (client::MonotonicNow() >= next_backup_) return TakeBackup(/*new_chain=*/false, archive_.position()->ensemble);
+  const backup::LogPosition end = *archive_.position();
+  // While uploads fail, more backups would only fill the spool.
+  if (upload_delay_ == absl::ZeroDuration() && !target_.has_unstored_backup()) {
+    if (ChainIsMisdated()) {
+      EndChain(absl::StrCat("a wrong clock has dated the archive ", WallTime(end.time_ms)), end.ensemble);
+    } else if (client::MonotonicNow() >= next_backup_) {
+      return TakeBackup(/*new_chain=*/false, end.ensemble);
+    }
+  }
   interrupts_.WaitFor(kArchivePollInterval);
   return absl::OkStatus();
 }
 
+// The time of a chain never goes back, so this one would claim to be complete until then. While a clock is still wrong,
+// a new chain may fare no better, and waits until a backup is due anyway.
+bool Archiver::ChainIsMisdated() {
+  const stores::AgreedTime now = clock_.Now();
+  const absl::Duration moment = client::MonotonicNow();
+  if (absl::Milliseconds(archive_.position()->time_ms - now.now_ms) < stores::kClockTolerance) return false;
+  if (now.warning.empty() ? moment < next_redating_ : !now.confirmed || moment < next_backup_) return false;
+  next_redating_ = moment + absl::Hours(1);
+  return true;
+}
+
+void Archiver::EndChain(std::string_view why, EnsembleId next_ensemble) {
+  // Not recorded: the servers may be those of a history that will be refused.
+  Report(absl::DataLossError(absl::StrCat(Sv(why), "; starting a new chain with a new backup")), /*record=*/false);
+  next_chain_ = next_ensemble;
+  if (upload_delay_ == absl::ZeroDuration()) next_upload_ = absl::ZeroDuration();
+}
+
 absl::Status Archiver::UploadIfDue() {
-  if (!uploads_ || !archive_.position() || client::MonotonicNow() < next_upload_) return absl::OkStatus();
-  absl::Status status = uploads_->upload();
-  next_upload_ = client::MonotonicNow() + uploads_->every;
-  if (status.ok()) uploaded_ms_ = archive_.position()->time_ms;
-  if (!absl::IsUnavailable(status)) return status;
-  Report(absl::UnavailableError(absl::StrCat("cannot upload the archive, retrying: ", status.message())));
+  if (!unuploaded_ || client::MonotonicNow() < next_upload_) return absl::OkStatus();
+  const absl::Status status = target_.Upload(seen_ms_);
+  if (const absl::Status pruning = target_.TakePruningError(); !pruning.ok() && !interrupts_.interrupted())
+    env_.Fail(pruning);
+  if (absl::IsUnavailable(status) || absl::IsResourceExhausted(status)) {
+    BackOff();
+    Report({status.code(), absl::StrCat("cannot upload the archive, retrying: ", status.message())});
+    if (!std::exchange(spool_full_, target_.spool_full()) && spool_full_)
+      env_.Notice("the temporary directory is full, so the log is not read until the bucket accepts uploads again");
+    return absl::OkStatus();
+  }
+  if (std::exchange(upload_delay_, absl::ZeroDuration()) != absl::ZeroDuration()) reported_ = absl::OkStatus();
+  unuploaded_ = spool_full_ = false;
+  if (absl::IsAborted(status)) {
+    // Whether the store now belongs to another history shows when the next chain starts.
+    Report(status, /*record=*/false);
+    next_chain_ = EnsembleId(0);
+    next_upload_ = client::MonotonicNow() + kArchiveRetryDelay;
+    return target_.Discard();
+  }
+  SYNOD_RETURN_IF_ERROR(status);
+  next_upload_ = client::MonotonicNow() + (next_chain_ ? absl::ZeroDuration() : options_.upload_every);
+  NoteStored();
   return absl::OkStatus();
+}
+
+void Archiver::BackOff() {
+  upload_delay_ = std::clamp(2 * upload_delay_, kArchiveRetryDelay, kArchiveRetryDelayMax);
+  next_upload_ = client::MonotonicNow() + upload_delay_;
+}
+
+void Archiver::NoteStored() {
+  if (std::exchange(stored_ms_, complete_ms_) == complete_ms_) return;
+  started_ = true;
+  recorder_.Succeeded(stored_ms_);
 }
 
 absl::StatusOr<v1::ReadLogReply> Archiver::Read(const std::string& server, bool confirm) {
   const backup::LogPosition& position = *archive_.position();
   v1::ReadLogRequest request;
-  request.set_archiver_id(id_);
+  request.set_archiver_id(options_.id);
   request.set_ensemble_id(position.ensemble.value());
   request.set_last_index(position.last.index.value());
   request.set_last_term(position.last.term.value());
   request.set_last_checksum(position.payload_checksum);
-  request.set_archived_ms(uploads_ ? uploaded_ms_ : position.time_ms);
+  request.set_archived_ms(stored_ms_);
   request.set_confirm(confirm);
   SYNOD_ASSIGN_OR_RETURN(v1::ReadLogReply reply, client_.ReadLog(server, std::move(request)));
   for (const v1::ArchivedEntry& entry : reply.entries()) {
@@ -93,8 +171,14 @@ absl::Status Archiver::Store(const v1::ReadLogReply& reply) {
     entries.push_back({Term(entry.term()), LogIndex(entry.index()), static_cast<consensus::EntryType>(entry.type()),
                        MakeSharedBytes(entry.payload())});
   }
-  if (!entries.empty() || reply.confirmed_ms() != 0) last_stored_ = client::MonotonicNow();
-  return archive_.Append(entries, reply.confirmed_ms());
+  const int64_t confirmed_ms = reply.confirmed_ms() == 0 ? 0 : clock_.Corrected(reply.confirmed_ms());
+  SYNOD_RETURN_IF_ERROR(archive_.Append(entries, confirmed_ms));
+  unuploaded_ |= target_.is_bucket() && (!entries.empty() || confirmed_ms != 0);
+  if (confirmed_ms == 0) return absl::OkStatus();
+  seen_ms_ = clock_.Now().now_ms;
+  complete_ms_ = confirmed_ms;
+  if (!target_.is_bucket()) NoteStored();
+  return absl::OkStatus();
 }
 
 // A chain ends only when no server can continue it.
@@ -121,53 +205,71 @@ absl::Status Archiver::FindServer() {
   if (all_reject) return absl::PermissionDeniedError(errors);
   const backup::LogPosition end = *archive_.position();
   if (gap) {
-    Report(absl::DataLossError(absl::StrCat("the archive has a gap after entry ", end.last.index.value(), " (", errors,
-                                            "); starting a new chain with a new backup")));
-    return TakeBackup(/*new_chain=*/true, end.ensemble);
+    EndChain(absl::StrCat("the archive has a gap after entry ", end.last.index.value(), " (", errors, ")"),
+             end.ensemble);
+    return absl::OkStatus();
   }
   // Not at once: an election and one stray server in the list must not end the chain.
   const absl::Duration now = client::MonotonicNow();
   other_ensemble_since_ = other_ensemble ? std::optional(other_ensemble_since_.value_or(now)) : std::nullopt;
   if (other_ensemble && now - *other_ensemble_since_ >= env_.settings.timeout) {
-    Report(absl::DataLossError(
-        absl::StrCat("the ensemble id has changed (", errors, "); starting a new chain with a new backup")));
     other_ensemble_since_.reset();
-    return TakeBackup(/*new_chain=*/true, EnsembleId(0));
+    EndChain(absl::StrCat("the ensemble id has changed (", errors, ")"), EnsembleId(0));
+    return absl::OkStatus();
   }
-  Report(absl::UnavailableError(absl::StrCat("cannot read the log, retrying: ", errors)));
+  // Servers that cannot be read would not take the record either.
+  Report(absl::UnavailableError(absl::StrCat("cannot read the log, retrying: ", errors)),
+         /*record=*/!other_ensemble && !servers.reachable.empty());
   interrupts_.WaitFor(kArchiveRetryDelay);
   return absl::OkStatus();
+}
+
+absl::Status Archiver::StartChain() {
+  const absl::Status prepared = target_.PrepareChain();
+  if (absl::IsUnavailable(prepared)) {
+    BackOff();
+    Report(absl::UnavailableError(absl::StrCat("cannot read the bucket, retrying: ", prepared.message())));
+    return absl::OkStatus();
+  }
+  SYNOD_RETURN_IF_ERROR(prepared);
+  upload_delay_ = absl::ZeroDuration();
+  if (target_.admitted() && !std::exchange(started_, true)) recorder_.Started();
+  return TakeBackup(/*new_chain=*/true, *next_chain_);
 }
 
 absl::Status Archiver::TakeBackup(bool new_chain, EnsembleId ensemble) {
   v1::BeginBackupRequest request;
   request.set_ensemble_id(ensemble.value());
-  request.set_archiver_id(id_);
+  request.set_archiver_id(options_.id);
   if (!new_chain) request.set_retain_from(archive_.position()->last.index.value() + 1);
-  const std::string path = archive_.NextBackupPath(new_chain);
-  const absl::StatusOr<TakenBackup> taken = client_.Take(path, std::move(request));
+  const absl::StatusOr<TakenBackup> taken = target_.TakeBackup(std::move(request), new_chain);
   if (!taken.ok()) {
-    if (client_.file_failed() || (!archive_.position() && IsRejection(taken.status()))) return taken.status();
-    Report(taken.status());
-    next_backup_ = client::MonotonicNow() + std::min(backup_every_, kArchiveBackupRetryDelay);
+    const absl::Status& why = taken.status();
+    if ((client_.failed_here() && !absl::IsUnavailable(why)) || (new_chain && IsRejection(why))) return why;
+    Report(why, /*record=*/!new_chain || target_.admitted());
+    // The ensemble may have been replaced meanwhile.
+    if (new_chain && absl::IsFailedPrecondition(why)) next_chain_ = EnsembleId(0);
+    next_backup_ = client::MonotonicNow() + std::min(options_.backup_every, kArchiveRetryDelayMax);
     interrupts_.WaitFor(kArchiveRetryDelay);
     return absl::OkStatus();
   }
-  archive_.OnBackup(taken->header, new_chain);
+  next_chain_.reset();
+  next_backup_ = client::MonotonicNow() + options_.backup_every;
+  next_confirmation_ = client::MonotonicNow() + kArchiveConfirmInterval;
   next_upload_ = absl::ZeroDuration();
-  SYNOD_RETURN_IF_ERROR(UploadIfDue());
-  if (!uploads_ || uploaded_ms_ == archive_.position()->time_ms)
-    PrintBackup(env_, uploads_ ? uploads_->bucket : path, *taken);
-  next_backup_ = client::MonotonicNow() + backup_every_;
   server_ = taken->server;  // it has retained the log
   reported_ = absl::OkStatus();
+  seen_ms_ = clock_.Now().now_ms;
+  complete_ms_ = taken->header.time_ms;
+  unuploaded_ = target_.is_bucket();
+  if (!unuploaded_) NoteStored();
   return absl::OkStatus();
 }
 
-void Archiver::Report(const absl::Status& problem) {
-  if (interrupts_.interrupted() || problem == reported_) return;
-  reported_ = problem;
-  env_.Fail(problem);
+void Archiver::Report(const absl::Status& problem, bool record) {
+  if (interrupts_.interrupted()) return;
+  if (std::exchange(reported_, problem) != problem) env_.Fail(problem);
+  if (record) recorder_.Failed(problem);
 }
 
 }  // namespace synod::cli

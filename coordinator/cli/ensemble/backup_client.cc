@@ -16,6 +16,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
+#include "coordinator/cli/stores/stored_archive.h"
 #include "coordinator/server/backup/digest_check.h"
 
 namespace synod::cli {
@@ -26,6 +27,14 @@ constexpr absl::Duration kBackupProbeTimeout = absl::Seconds(3);
 constexpr absl::Duration kBackupBeginTimeout = absl::Seconds(60);
 constexpr absl::Duration kBackupLeaseMax = absl::Seconds(60);
 constexpr absl::Duration kBackupRetryDelay = absl::Milliseconds(200);
+
+JsonValue PrunedJson(const stores::PrunedArchive& pruned, bool dry_run) {
+  return {{"kind", "pruned"},
+          {"dry_run", dry_run},
+          {"objects", pruned.objects},
+          {"first_time_ms", pruned.first_ms},
+          {"last_time_ms", pruned.last_ms}};
+}
 
 }  // namespace
 
@@ -97,10 +106,11 @@ absl::StatusOr<BackupClient::Servers> BackupClient::FindServers() {
   return servers;
 }
 
-absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::BeginBackupRequest request) {
+absl::StatusOr<TakenBackup> BackupClient::Take(const std::string& path, v1::BeginBackupRequest request,
+                                               const TakeOptions& options) {
   absl::StatusOr<TakenBackup> taken;
   const auto attempt = [&](const std::string& server, const v1::BeginBackupRequest& complete) {
-    taken = TakeFrom(server, path, complete);
+    taken = TakeFrom(server, path, complete, options);
     return taken.status();
   };
   SYNOD_RETURN_IF_ERROR(TryServers(std::move(request), "no backup was taken", attempt));
@@ -123,7 +133,9 @@ absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> BackupClient::Load(v
   const auto attempt = [&](const std::string& server, const v1::BeginBackupRequest& complete) -> absl::Status {
     SYNOD_ASSIGN_OR_RETURN(const v1::BeginBackupReply begun, Begin(server, complete));
     absl::Status received = receive(server, begun);
-    Finish(server, begun, /*verified=*/false);
+    v1::FinishBackupRequest finish;
+    finish.set_backup_id(begun.backup_id());
+    Finish(server, std::move(finish));
     return received;
   };
   SYNOD_RETURN_IF_ERROR(TryServers(std::move(request), "cannot read Synod's state", attempt));
@@ -132,7 +144,7 @@ absl::StatusOr<std::unique_ptr<statemachine::StateMachine>> BackupClient::Load(v
 
 absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::string_view failure,
                                       const Attempt& attempt) {
-  file_failed_ = false;
+  failed_here_ = false;
   AddCredentials(request.mutable_credentials());
   request.set_lease_ms(
       static_cast<uint32_t>(absl::ToInt64Milliseconds(std::min(3 * env_.settings.timeout, kBackupLeaseMax))));
@@ -149,7 +161,7 @@ absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::strin
     absl::StatusCode code = absl::StatusCode::kUnavailable;
     for (const std::string& server : servers.reachable) {
       absl::Status taken = attempt(server, request);
-      if (taken.ok() || file_failed_ || interrupts_.interrupted()) return taken;
+      if (taken.ok() || failed_here_ || interrupts_.interrupted()) return taken;
       servers.errors.push_back(absl::StrCat(server, ": ", taken.message()));
       unavailable |= absl::IsUnavailable(taken);
       awaits_slot |= request.uncounted() && absl::IsResourceExhausted(taken);
@@ -169,18 +181,35 @@ absl::Status BackupClient::TryServers(v1::BeginBackupRequest request, std::strin
 }
 
 absl::Status BackupClient::OfFile(absl::Status status) {
-  file_failed_ = !status.ok();
+  failed_here_ = !status.ok();
   return status;
 }
 
 absl::StatusOr<TakenBackup> BackupClient::TakeFrom(const std::string& server, const std::string& path,
-                                                   const v1::BeginBackupRequest& request) {
+                                                   const v1::BeginBackupRequest& request, const TakeOptions& options) {
   const absl::StatusOr<std::unique_ptr<backup::PrivateFile>> file = backup::PrivateFile::Create(&fs_, path);
   SYNOD_RETURN_IF_ERROR(OfFile(file.status()));
   SYNOD_ASSIGN_OR_RETURN(const v1::BeginBackupReply begun, Begin(server, request));
-  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get());
-  Finish(server, begun, taken.ok());
+  absl::StatusOr<TakenBackup> taken = Receive(server, begun, path, file->get(), options);
+  v1::FinishBackupRequest finish;
+  if (taken.ok() && options.pending) {
+    // Without the id, a server of release 0.4 ignores this call. It waits ten minutes for the outcome.
+    finish.set_pending(true);
+    finish.set_cut_ms(taken->cut_ms);
+  } else {
+    finish.set_backup_id(begun.backup_id());
+    finish.set_verified(taken.ok());
+  }
+  Finish(server, std::move(finish));
   return taken;
+}
+
+void BackupClient::ReportUpload(const TakenBackup& taken, bool stored) {
+  v1::FinishBackupRequest finish;
+  finish.set_backup_id(taken.id);
+  finish.set_cut_ms(taken.cut_ms);
+  finish.set_verified(stored);
+  Finish(taken.server, std::move(finish));
 }
 
 absl::StatusOr<v1::BeginBackupReply> BackupClient::Begin(const std::string& server,
@@ -191,19 +220,19 @@ absl::StatusOr<v1::BeginBackupReply> BackupClient::Begin(const std::string& serv
   return begun;
 }
 
-void BackupClient::Finish(const std::string& server, const v1::BeginBackupReply& begun, bool verified) {
-  v1::FinishBackupRequest finish;
+void BackupClient::Finish(const std::string& server, v1::FinishBackupRequest finish) {
   AddCredentials(finish.mutable_credentials());
-  finish.set_backup_id(begun.backup_id());
-  finish.set_verified(verified);
   // If this is lost, the lease releases the snapshot.
   v1::FinishBackupReply finished;
   Await(Send(server, "Finish", finish, kBackupProbeTimeout), &finished, /*interruptible=*/false).IgnoreError();
 }
 
 absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, const v1::BeginBackupReply& begun,
-                                                  const std::string& path, backup::PrivateFile* file) {
+                                                  const std::string& path, backup::PrivateFile* file,
+                                                  const TakeOptions& options) {
   SYNOD_ASSIGN_OR_RETURN(backup::Header header, backup::Header::Decode(begun.header()));
+  const int64_t cut_ms = header.time_ms;
+  if (options.approve) SYNOD_RETURN_IF_ERROR(OfFile(options.approve(&header)));
   SYNOD_ASSIGN_OR_RETURN(backup::DigestCheck digest, backup::DigestCheck::Begin(header));
   backup::BackupWriter writer(file->file());
   SYNOD_RETURN_IF_ERROR(OfFile(writer.Begin(header)));
@@ -217,7 +246,7 @@ absl::StatusOr<TakenBackup> BackupClient::Receive(const std::string& server, con
   SYNOD_RETURN_IF_ERROR(OfFile(writer.Finish()));
   SYNOD_RETURN_IF_ERROR(ReadBack(path, *file));
   SYNOD_RETURN_IF_ERROR(OfFile(file->Commit()));
-  return TakenBackup{std::move(header), writer.size(), server};
+  return TakenBackup{std::move(header), writer.size(), server, begun.backup_id(), cut_ms};
 }
 
 absl::Status BackupClient::ReadChunks(const std::string& server, const v1::BeginBackupReply& begun, Progress* progress,
@@ -278,7 +307,8 @@ std::string JoinServerErrors(const std::vector<std::string>& errors) {
   return text;
 }
 
-void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken) {
+void PrintBackup(Environment& env, const std::string& path, const TakenBackup& taken,
+                 const stores::PrunedArchive* pruned) {
   const backup::Header& header = taken.header;
   if (env.settings.json) {
     JsonValue json = {{"file", path},
@@ -295,6 +325,7 @@ void PrintBackup(Environment& env, const std::string& path, const TakenBackup& t
                       {"version", header.server_version},
                       {"state_machine_version", header.meta.state_machine_version}};
     if (!taken.server.empty()) json["server"] = taken.server;
+    if (pruned != nullptr) json["pruned"] = PrunedJson(*pruned, /*dry_run=*/false);
     env.io.out << JsonText(json) << std::endl;
     return;
   }
@@ -304,6 +335,18 @@ void PrintBackup(Environment& env, const std::string& path, const TakenBackup& t
              << (header.local ? " It was taken without a quorum (--strength local) and may lack acknowledged writes."
                               : "")
              << std::endl;
+  if (pruned != nullptr && pruned->objects > 0) PrintPruned(env, *pruned, /*dry_run=*/false);
+}
+
+void PrintPruned(Environment& env, const stores::PrunedArchive& pruned, bool dry_run) {
+  if (env.settings.json) {
+    env.io.out << JsonText(PrunedJson(pruned, dry_run)) << std::endl;
+    return;
+  }
+  const std::string range = absl::StrCat(" (", WallTime(pruned.first_ms), " to ", WallTime(pruned.last_ms), ")");
+  env.io.out << (dry_run ? "Would delete " : "Deleted ") << Grouped(pruned.objects)
+             << (pruned.objects == 1 ? " object" : " objects") << " of the ensemble's archive"
+             << (pruned.last_ms == 0 ? "" : range) << "." << std::endl;
 }
 
 }  // namespace synod::cli

@@ -5,107 +5,26 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
-#include <ostream>
 
-#include "absl/time/clock.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/base/system_random.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/ensemble/archiver.h"
 #include "coordinator/cli/ensemble/backup_client.h"
-#include "coordinator/cli/format.h"
-#include "coordinator/cli/json_output.h"
+#include "coordinator/cli/ensemble/backup_target.h"
+#include "coordinator/cli/ensemble/backup_verify.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/store_arguments.h"
-#include "coordinator/cli/stores/stored_archive.h"
 
 namespace synod::cli {
 namespace {
 
 struct BackupOptions {
-  std::string path;
-  bool verify = false;
-  bool follow = false;
-  std::string backup_every;
-  StoreArguments store;  // its location is `path`
-  std::string download, keep, upload_every;
+  StoreArguments store;  // its location may also be a file
+  bool verify = false, follow = false, prune = false, dry_run = false, take_over = false, trust_clock = false;
+  bool servers_given = false;
+  std::string download, keep, backup_every, upload_every;
 };
-
-// Holds an archive on its way to or from a bucket. Only its owner may enter it.
-class SpoolDirectory {
- public:
-  SpoolDirectory() {
-    std::error_code error;
-    path_ = std::filesystem::temp_directory_path(error) / "synod-archive-XXXXXX";
-    if (error || mkdtemp(path_.data()) == nullptr) path_.clear();
-  }
-  ~SpoolDirectory() {
-    std::error_code error;
-    if (!path_.empty()) std::filesystem::remove_all(path_, error);
-  }
-  SpoolDirectory(const SpoolDirectory&) = delete;
-
-  absl::Status status() const {
-    if (!path_.empty()) return absl::OkStatus();
-    return absl::FailedPreconditionError("cannot create a temporary directory; set TMPDIR to a writable one");
-  }
-  const std::string& path() const { return path_; }
-
- private:
-  std::string path_;
-};
-
-void PrintChain(Environment& env, const backup::ChainSummary& chain) {
-  if (env.settings.json) {
-    env.io.out << JsonText({{"chain", chain.chain},
-                            {"ensemble_id", IdText(chain.first.ensemble.value())},
-                            {"lineage_id", IdText(chain.first.lineage.value())},
-                            {"backups", chain.backups},
-                            {"entries", chain.entries},
-                            {"first_zxid", chain.first.zxid.value()},
-                            {"first_time_ms", chain.first.time_ms},
-                            {"last_zxid", chain.last_zxid.value()},
-                            {"last_index", chain.last_index.value()},
-                            {"complete_until_ms", chain.complete_until_ms},
-                            {"torn_bytes", chain.torn_bytes}})
-               << std::endl;
-    return;
-  }
-  env.io.out << "Verified chain " << chain.chain << " of ensemble " << IdText(chain.first.ensemble.value()) << ": zxid "
-             << chain.first.zxid.value() << " to " << chain.last_zxid.value() << ", " << WallTime(chain.first.time_ms)
-             << " to " << WallTime(chain.complete_until_ms) << " (backups: " << chain.backups
-             << ", log entries: " << Grouped(chain.entries) << ").";
-  if (chain.torn_bytes > 0) {
-    env.io.out << " The newest file ends in " << chain.torn_bytes
-               << " bytes of an incomplete entry: the archiver is writing it or was killed, or the file was truncated.";
-  }
-  env.io.out << std::endl;
-}
-
-int VerifyBackupPath(Environment& env, const std::string& path) {
-  storage::PosixFileSystem fs;
-  const Interrupts interrupts;
-  std::optional<Progress> bar;
-  const backup::ReadProgress progress = VerifyProgress(env, path, &interrupts, &bar);
-  const auto fail = [&](const absl::Status& status) {
-    return interrupts.interrupted() ? env.Interrupted("nothing was verified") : env.Fail(status);
-  };
-  if (fs.IsDirectory(path)) {
-    const auto chains = backup::VerifyArchive(&fs, path, progress);
-    bar.reset();
-    if (!chains.ok()) return fail(chains.status());
-    for (const backup::ChainSummary& chain : *chains) PrintChain(env, chain);
-    return kExitOk;
-  }
-  const absl::StatusOr<backup::Header> header = backup::VerifyBackup(&fs, path, progress);
-  bar.reset();
-  if (!header.ok()) return fail(header.status());
-  std::error_code error;
-  const uint64_t bytes = std::filesystem::file_size(path, error);
-  PrintBackup(env, path, {*header, error ? 0 : bytes, ""});
-  return kExitOk;
-}
 
 // The same after a restart, so that the servers do not retain log for the previous process too.
 uint64_t ArchiverId(const std::string& location) {
@@ -117,18 +36,41 @@ uint64_t ArchiverId(const std::string& location) {
   return uint64_t{Crc32c(host)} << 32 | Crc32c(name) | 1;
 }
 
-int ReadBucket(Environment& env, const BackupOptions& options, stores::ObjectStore* store) {
-  storage::PosixFileSystem fs;
-  const SpoolDirectory spool;
-  const std::string& directory = options.verify ? spool.path() : options.download;
-  absl::Status status = options.verify ? spool.status() : absl::OkStatus();
-  if (status.ok()) status = stores::DownloadArchive(store, &fs, directory);
-  if (!status.ok()) return env.interrupted() ? env.Interrupted("the download is incomplete") : env.Fail(status);
-  return VerifyBackupPath(env, directory);
+// Null after a message.
+std::unique_ptr<BackupClient> NewBackupClient(Environment& env, Interrupts& interrupts) {
+  std::vector<std::string> addresses = env.Addresses();
+  std::vector<client::Credential> credentials;
+  if (addresses.empty() || !env.FillCredentials(&credentials)) return nullptr;
+  return std::make_unique<BackupClient>(&env, std::move(addresses), std::move(credentials), &interrupts);
 }
 
-// `store` is null unless the path is a bucket.
+int PruneOnly(Environment& env, const BackupOptions& options, stores::ObjectStore* store, Interrupts& interrupts) {
+  const std::unique_ptr<BackupClient> client = options.servers_given ? NewBackupClient(env, interrupts) : nullptr;
+  if (options.servers_given && client == nullptr) return kExitUsage;
+  const auto chains = stores::ListChains(store);
+  if (!chains.ok())
+    return interrupts.interrupted() ? env.Interrupted("nothing was deleted") : env.Fail(chains.status());
+  if (chains->empty()) return env.Refuse(store->Where("") + " has no backup of the ensemble");
+  BackupClock clock(&env, client ? client->ensemble() : nullptr, store, options.trust_clock);
+  clock.Refresh(chains->back().time_ms);
+  const stores::PrunedArchive pruned = PruneBucket(env, store, clock.Now(), *ParseTime(options.keep), options.dry_run);
+  if (pruned.status.ok() || pruned.objects > 0) PrintPruned(env, pruned, options.dry_run);
+  if (!clock.Now().confirmed)
+    env.Notice("no second clock confirms the time, so long pauses count as short; see --trust-clock");
+  if (pruned.status.ok()) return kExitOk;
+  return interrupts.interrupted() ? env.Interrupted("there is more to delete") : env.Fail(pruned.status);
+}
+
+absl::Status BackUpOnce(BackupTarget& target, v1::BeginBackupRequest request) {
+  SYNOD_RETURN_IF_ERROR(target.PrepareChain());
+  SYNOD_RETURN_IF_ERROR(target.TakeBackup(std::move(request), /*new_chain=*/true).status());
+  if (!target.is_bucket()) return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(target.Upload(target.clock().Now().now_ms));
+  return target.TakePruningError();
+}
+
 int WriteBackup(Environment& env, const BackupOptions& options, stores::ObjectStore* store, Interrupts& interrupts) {
+  const std::string& path = options.store.location;
   const bool local = env.settings.strength == client::ReadStrength::kLocal;
   if (local && options.follow) return env.UsageError("--follow needs a quorum; leave out --strength local");
   const std::optional<absl::Duration> every = ParseTime(options.backup_every.empty() ? "24h" : options.backup_every);
@@ -136,62 +78,64 @@ int WriteBackup(Environment& env, const BackupOptions& options, stores::ObjectSt
   if (*every < absl::Seconds(1)) return env.UsageError("--backup-every " + options.backup_every + " is less than 1s");
   const auto upload_every = ParseTime(options.upload_every.empty() ? "10s" : options.upload_every);
   if (!upload_every) return env.UsageError("--upload-every: " + NotATime(options.upload_every));
-  const std::optional<absl::Duration> keep = ParseTime(options.keep);
-  if (!options.keep.empty() && keep.value_or(absl::ZeroDuration()) < absl::Hours(2))
-    return env.UsageError("--keep " + options.keep + " is not a time of at least 2h, such as 14d");
-  std::vector<std::string> addresses = env.Addresses();
-  std::vector<client::Credential> credentials;
-  if (addresses.empty() || !env.FillCredentials(&credentials)) return kExitUsage;
+  const std::unique_ptr<BackupClient> client = NewBackupClient(env, interrupts);
+  if (client == nullptr) return kExitUsage;
   if (!env.Chroot().empty()) env.Notice("a backup holds the whole tree, not only " + env.Chroot());
-
-  storage::PosixFileSystem fs;
-  std::optional<SpoolDirectory> spool;
-  if (store != nullptr && !spool.emplace().status().ok()) return env.Fail(spool->status());
-  const std::string& location = spool ? spool->path() : options.path;
-  stores::ArchiveUploader uploader(&fs, location, store, static_cast<uint32_t>(SystemRandom()));
-  const auto upload = [&]() -> absl::Status {
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<backup::ArchiveFile> files, backup::ListArchive(&fs, location));
-    for (const backup::ArchiveFile& file : files) {
-      if (!file.is_backup) continue;
-      SYNOD_ASSIGN_OR_RETURN(const backup::Header header, backup::ReadHeader(&fs, file.path));
-      SYNOD_RETURN_IF_ERROR(stores::ClaimStoredArchive(store, IdText(header.lineage.value())));
-    }
-    SYNOD_ASSIGN_OR_RETURN(const bool has_backup, uploader.Upload(absl::ToUnixMillis(absl::Now())));
-    if (!has_backup || !keep) return absl::OkStatus();
-    return stores::PruneStoredArchive(store, absl::ToUnixMillis(absl::Now() - *keep));
+  const auto exit_code = [&](const absl::Status& status) {
+    return status.ok() ? kExitOk : interrupts.interrupted() ? env.Interrupted() : env.Fail(status);
   };
-  BackupClient client(&env, std::move(addresses), std::move(credentials), &interrupts);
-  if (options.follow) {
-    absl::StatusOr<backup::ArchiveWriter> archive = backup::ArchiveWriter::Open(&fs, location);
-    if (!archive.ok()) return env.Fail(archive.status());
-    Archiver archiver(&env, &client, &*archive, &interrupts, ArchiverId(options.path), *every);
-    if (spool) archiver.UploadTo({options.path, *upload_every, upload});
-    const absl::Status ended = archiver.Run();
-    return ended.ok() ? kExitOk : env.Fail(ended);
-  }
   v1::BeginBackupRequest request;
   request.set_local(local);
-  absl::StatusOr<TakenBackup> taken =
-      client.Take(spool ? backup::ArchivePath(location, 1, 1, /*is_backup=*/true) : location, std::move(request));
-  const absl::Status status = taken.ok() && spool ? upload() : taken.status();
-  if (!status.ok()) return interrupts.interrupted() ? env.Interrupted() : env.Fail(status);
-  PrintBackup(env, options.path, *taken);
-  return kExitOk;
+  if (!stores::IsBucketUrl(path) && !options.follow && !options.take_over) {
+    const absl::StatusOr<TakenBackup> taken = client->Take(path, std::move(request));
+    if (taken.ok()) PrintBackup(env, path, *taken);
+    return exit_code(taken.status());
+  }
+
+  BackupRecorder recorder(&env, BackupRecorder::Kind::kEnsemble, path, *upload_every);
+  BackupTarget target(
+      &env, client.get(), &recorder, store,
+      {path, options.take_over, options.trust_clock, options.keep.empty() ? std::nullopt : ParseTime(options.keep)});
+  if (const absl::Status opened = target.Open(); !opened.ok()) {
+    // Not for a directory that is locked: the archiver that has it is well.
+    if (options.follow && (stores::IsBucketUrl(path) || !absl::IsFailedPrecondition(opened))) recorder.Failed(opened);
+    return env.Fail(opened);
+  }
+  if (!options.follow) return exit_code(BackUpOnce(target, std::move(request)));
+  return exit_code(
+      Archiver(&env, client.get(), &target, &recorder, &interrupts, {ArchiverId(path), *every, *upload_every}).Run());
+}
+
+// Empty if the options suit the path.
+std::string BackupUsageProblem(const BackupOptions& options) {
+  const std::string& path = options.store.location;
+  if (path.empty() || path == "-") return "backup needs the name of a file or directory; it cannot use a pipe";
+  if (!options.keep.empty() && ParseTime(options.keep).value_or(absl::ZeroDuration()) < absl::Hours(2))
+    return "--keep " + options.keep + " is not a time of at least 2h, such as 14d";
+  if (options.prune && options.keep.empty()) return "--prune needs --keep TIME, such as 14d";
+  if (stores::IsBucketUrl(path)) return "";
+  if (!(options.download + options.keep + options.upload_every).empty())
+    return "--download, --keep and --upload-every need s3://BUCKET/PREFIX, not " + path;
+  if (!options.store.key_file.empty())
+    return "--key-file needs s3://BUCKET/PREFIX, not " + path + "; the ensemble's backup is encrypted only in a bucket";
+  if (options.take_over && !storage::PosixFileSystem().IsDirectory(path))
+    return "--take-over needs a bucket or an archive directory, not " + path;
+  if (options.trust_clock && !options.follow && !options.take_over)
+    return "--trust-clock needs a bucket or an archive directory, not " + path;
+  return "";
 }
 
 int RunBackup(Environment& env, const BackupOptions& options) {
-  if (options.path.empty() || options.path == "-")
-    return env.UsageError("backup needs the name of a file or directory; it cannot use a pipe");
-  const bool bucket = stores::IsBucketUrl(options.path);
-  if (!bucket && !(options.download + options.keep + options.upload_every).empty())
-    return env.UsageError("--download, --keep and --upload-every need s3://BUCKET/PREFIX, not " + options.path);
-  if (!bucket && options.verify) return VerifyBackupPath(env, options.path);
+  if (const std::string problem = BackupUsageProblem(options); !problem.empty()) return env.UsageError(problem);
   Interrupts interrupts;
-  if (!bucket) return WriteBackup(env, options, nullptr, interrupts);
-  const auto store =
-      StoreArguments{options.path, options.store.config_file, options.store.key_file}.Open(env, interrupts);
+  const bool bucket = stores::IsBucketUrl(options.store.location);
+  if (!bucket && options.verify) return VerifyBackupPath(env, options.store.location, interrupts);
+  // Files are written directly. Any directory can stand in as their store, which has no clock.
+  const auto store = bucket ? options.store.Open(env, interrupts) : stores::OpenStore({"."});
   if (!store.ok()) return env.UsageError(std::string(store.status().message()));
-  if (options.verify || !options.download.empty()) return ReadBucket(env, options, store->get());
+  if (options.verify || !options.download.empty())
+    return DownloadBucket(env, store->get(), options.download, interrupts);
+  if (options.prune) return PruneOnly(env, options, store->get(), interrupts);
   return WriteBackup(env, options, store->get(), interrupts);
 }
 
@@ -200,7 +144,8 @@ int RunBackup(Environment& env, const BackupOptions& options) {
 void AddBackup(CLI::App& app, Environment& env, Run& run) {
   auto options = std::make_shared<BackupOptions>();
   CLI::App* verb = app.add_subcommand("backup", "Back up the ensemble, archive its log, or verify a backup");
-  verb->add_option("PATH", options->path, "The backup file, the archive directory, or s3://BUCKET/PREFIX")->required();
+  verb->add_option("PATH", options->store.location, "The backup file, the archive directory, or s3://BUCKET/PREFIX")
+      ->required();
   CLI::Option* verify =
       verb->add_flag("--verify", options->verify, "Check a backup or an archive directory; needs no coordinator");
   CLI::Option* follow = verb->add_flag("--follow", options->follow,
@@ -214,10 +159,19 @@ void AddBackup(CLI::App& app, Environment& env, Run& run) {
       ->needs(follow);
   verb->add_option("--keep", options->keep, "Delete from a bucket what is not needed to go back this TIME")
       ->excludes(verify);
-  verb->add_option("--download", options->download, "Copy a bucket's archive into a new directory, and verify it")
-      ->type_name("DIR")
-      ->excludes(verify)
-      ->excludes(follow);
+  CLI::Option* download =
+      verb->add_option("--download", options->download, "Copy a bucket's archive into a new directory, and verify it")
+          ->type_name("DIR");
+  CLI::Option* prune =
+      verb->add_flag("--prune", options->prune, "Only delete what --keep allows; needs no coordinator");
+  verb->add_flag("--dry-run", options->dry_run, "With --prune: print what would be deleted")->needs(prune);
+  CLI::Option* take_over =
+      verb->add_flag("--take-over", options->take_over, "Continue an archive that another ensemble has written last");
+  verb->add_flag("--trust-clock", options->trust_clock, "Date and delete by this host's clock alone");
+  // A service with --take-over would take the archive back at each start.
+  for (CLI::Option* other : {download, prune, take_over}) other->excludes(verify)->excludes(follow);
+  download->excludes(prune)->excludes(take_over);
+  prune->excludes(take_over);
   verb->footer(
       "A backup holds all znodes, ACLs and sessions, but no Kafka records: see `synod topic backup`.\n"
       "Taking one needs an administrator.\n"
@@ -226,7 +180,11 @@ void AddBackup(CLI::App& app, Environment& env, Run& run) {
       "  synod backup synod.backup --auth-file /var/lib/synod/synod-admin.token\n"
       "  synod backup --verify synod.backup\n"
       "  synod backup --follow /backups/archive --auth-file admin.auth");
-  verb->callback([options, &env, &run] { run = [options, &env] { return RunBackup(env, *options); }; });
+  verb->callback([options, &app, &env, &run] {
+    const char* const variable = std::getenv("SYNOD_SERVERS");
+    options->servers_given = env.shell || app.count("--servers") > 0 || (variable != nullptr && *variable != 0);
+    run = [options, &env] { return RunBackup(env, *options); };
+  });
 }
 
 }  // namespace synod::cli

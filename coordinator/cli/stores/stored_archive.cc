@@ -1,158 +1,195 @@
 #include "coordinator/cli/stores/stored_archive.h"
 
 #include <algorithm>
-#include <memory>
-#include <vector>
+#include <array>
+#include <set>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "coordinator/base/bytes.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/server/backup/archive.h"
-#include "coordinator/server/backup/private_file.h"
+#include "coordinator/cli/stores/request_queue.h"
 
 namespace synod::stores {
 namespace {
 
-constexpr char kArchiveFolder[] = "ensemble/";
-// A part of a log is all that the file has gained, so it ends with a whole frame.
-constexpr uint64_t kBackupPartBytes = 16 << 20;
+constexpr char kLineageObject[] = "ensemble/lineage";
+constexpr char kHistoryObject[] = "ensemble/history";
 
-struct StoredFile {
-  bool is_backup = false;
-  bool ended = false;                          // a backup has its last part
-  int64_t time_ms = 0;                         // of the newest part
-  std::multimap<uint64_t, std::string> parts;  // by offset; a repeated upload overlaps the first
-};
-struct StoredChain {
+struct RedatingMark {
+  std::pair<uint64_t, uint64_t> last;  // the number of a file, and an offset
   int64_t time_ms = 0;
-  std::map<uint64_t, StoredFile> files;  // by number
 };
 
-// Ordered by their newest parts.
-absl::StatusOr<std::vector<StoredChain>> ListChains(ObjectStore* store) {
-  std::map<std::string, StoredChain> by_name;
-  SYNOD_RETURN_IF_ERROR(store->List(kArchiveFolder, [&by_name](const std::string& name) {
-    // ensemble/ID-CHAIN/NUMBER.KIND/OFFSET-TIME-more, or -end
-    const std::vector<std::string> words = absl::StrSplit(name, absl::ByAnyChar("/-."));
-    uint64_t number = 0, offset = 0;
-    int64_t time_ms = 0;
-    if (words.size() != 8 || !absl::SimpleAtoi(words[3], &number) || !absl::SimpleAtoi(words[5], &offset) ||
-        !absl::SimpleAtoi(words[6], &time_ms))
-      return absl::OkStatus();
-    StoredChain& chain = by_name[words[1] + "-" + words[2]];
-    StoredFile& file = chain.files[number];
-    file.is_backup = words[4] == "backup";
-    file.ended |= words[7] == "end";
-    file.time_ms = std::max(file.time_ms, time_ms);
-    file.parts.emplace(offset, name);
-    chain.time_ms = std::max(chain.time_ms, time_ms);
-    return absl::OkStatus();
-  }));
-  std::vector<StoredChain> chains;
-  chains.reserve(by_name.size());
-  for (auto& [name, chain] : by_name) chains.push_back(std::move(chain));
-  std::ranges::stable_sort(chains, {}, &StoredChain::time_ms);
-  return chains;
+bool ParsePartTime(const std::string& word, int64_t* time_ms) {
+  return word.size() <= 15 && absl::SimpleAtoi(word, time_ms);
 }
 
-absl::Status DownloadFile(ObjectStore* store, const StoredFile& file, storage::FileSystem* fs,
-                          const std::string& path) {
-  SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(fs, path));
-  uint64_t size = 0;
-  absl::Status gap;
-  for (const auto& [offset, name] : file.parts) {
-    if (offset > size) {
-      gap = absl::DataLossError(absl::StrCat("the object before ", store->Where(name), " is missing or truncated, so ",
-                                             path, " is incomplete"));
-      break;
+void DateChain(const std::vector<RedatingMark>& marks, StoredChain* chain) {
+  for (auto& [number, file] : chain->files) {
+    std::ranges::stable_sort(file.parts, {}, &StoredPart::offset);
+    for (StoredPart& part : file.parts) {
+      if (file.ended || !file.is_backup) chain->named_ms = std::max(chain->named_ms, part.time_ms);
+      for (const RedatingMark& mark : marks) {
+        if (std::pair(number, part.offset) <= mark.last) part.time_ms = std::min(part.time_ms, mark.time_ms);
+      }
+      file.time_ms = std::max(file.time_ms, part.time_ms);
     }
-    SYNOD_ASSIGN_OR_RETURN(const std::string bytes, store->Get(name, 0));
-    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(offset, bytes));
-    size = std::max(size, offset + bytes.size());
+    chain->time_ms = std::max(chain->time_ms, file.time_ms);
   }
-  SYNOD_RETURN_IF_ERROR(created->Commit());
-  return gap;
 }
 
-}  // namespace
+absl::StatusOr<std::optional<std::string>> GetIfIntact(ObjectStore* store, const std::string& name) {
+  absl::StatusOr<std::string> bytes = store->Get(name, 0);
+  if (absl::IsNotFound(bytes.status()) || absl::IsDataLoss(bytes.status())) return std::optional<std::string>();
+  SYNOD_RETURN_IF_ERROR(bytes.status());
+  return std::optional(*std::move(bytes));
+}
 
-absl::StatusOr<bool> ArchiveUploader::Upload(int64_t now_ms) {
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<backup::ArchiveFile> files, backup::ListArchive(fs_, directory_));
-  bool has_backup = false;
-  for (const backup::ArchiveFile& file : files) {
-    SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<storage::File> opened, fs_->Open(file.path, storage::OpenMode::kRead));
-    SYNOD_ASSIGN_OR_RETURN(const uint64_t size, opened->Size());
-    for (uint64_t& done = uploaded_[file.path]; done < size;) {
-      std::string part(file.is_backup ? std::min(size - done, kBackupPartBytes) : size - done, '\0');
-      SYNOD_ASSIGN_OR_RETURN(const size_t read, opened->Read(done, part.size(), part.data()));
-      if (read != part.size()) return absl::DataLossError(file.path + " was truncated while it was uploaded");
-      const bool ends = file.is_backup && done + read == size;
-      SYNOD_RETURN_IF_ERROR(store_->Put(
-          absl::StrFormat("%s%08x-%06d/%010d.%s/%012d-%013d-%s", kArchiveFolder, id_, file.chain, file.number,
-                          file.is_backup ? "backup" : "log", done, now_ms, ends ? "end" : "more"),
-          part));
-      done += read;
+// Going by the names: the parts before the last have one size.
+bool IsWholeBackup(const StoredFile& file) {
+  std::set<uint64_t> offsets;
+  for (const StoredPart& part : file.parts) offsets.insert(part.offset);
+  const uint64_t step = offsets.size() > 1 ? *std::next(offsets.begin()) : 0;
+  return file.ended && *offsets.begin() == 0 && step <= kBackupPartBytes &&
+         *offsets.rbegin() == step * (offsets.size() - 1);
+}
+
+int64_t OldestTimeToKeep(const std::vector<StoredChain>& chains, const AgreedTime& now, absl::Duration keep) {
+  std::set<int64_t> times_ms;
+  for (const StoredChain& chain : chains) {
+    for (const auto& [number, file] : chain.files) {
+      if (file.ended) times_ms.insert(file.time_ms);
+      if (file.is_backup) continue;
+      for (const StoredPart& part : file.parts) times_ms.insert(part.time_ms);
     }
-    has_backup |= file.is_backup;
-    if (!file.is_backup && &file == &files.back()) break;
-    SYNOD_RETURN_IF_ERROR(fs_->Remove(file.path));
-    uploaded_.erase(file.path);
   }
-  return has_backup;
+  return PruneBefore(now, keep, {times_ms.begin(), times_ms.end()});
 }
 
-absl::Status ClaimStoredArchive(ObjectStore* store, const std::string& lineage) {
-  const std::string name = absl::StrCat(kArchiveFolder, "lineage");
-  const absl::StatusOr<std::string> owner = store->Get(name, 0);
-  if (absl::IsNotFound(owner.status())) return store->Put(name, lineage);
-  if (!owner.ok() || *owner == lineage) return owner.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      store->Where(""), " holds backups of an ensemble whose lineage is not ", lineage, "; choose another prefix"));
-}
-
-absl::Status PruneStoredArchive(ObjectStore* store, int64_t oldest_ms) {
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<StoredChain> chains, ListChains(store));
-  const auto is_old_backup = [oldest_ms](const StoredFile& file) { return file.ended && file.time_ms <= oldest_ms; };
+// In rounds, each of which must end before the next begins. Backups lose their last parts first, after which nobody
+// reads their other parts and their logs. A chain loses its marks last.
+std::array<std::vector<StoredPart>, 3> PlanPruning(std::vector<StoredChain> chains, int64_t oldest_ms) {
+  const auto is_old_backup = [oldest_ms](const StoredFile& file) {
+    return file.time_ms <= oldest_ms && IsWholeBackup(file);
+  };
   int64_t base_ms = 0;  // of the backup from which a restore to `oldest_ms` starts
   for (const StoredChain& chain : chains) {
     for (const auto& [number, file] : chain.files) {
       if (is_old_backup(file)) base_ms = std::max(base_ms, file.time_ms);
     }
   }
-  for (const StoredChain& chain : chains) {
+  std::array<std::vector<StoredPart>, 3> rounds;
+  for (StoredChain& chain : chains) {
     uint64_t first_kept = 0;
     for (const auto& [number, file] : chain.files) {
       if (is_old_backup(file)) first_kept = number;
     }
-    if (chain.time_ms < base_ms) first_kept = UINT64_MAX;
-    // A backup loses its last part first, and its log after that, so what remains can always be read.
+    if (chain.time_ms < base_ms) {
+      first_kept = UINT64_MAX;
+      for (std::string& mark : chain.marks) rounds[2].push_back({.name = std::move(mark)});
+    }
     for (auto file = chain.files.begin(); file != chain.files.lower_bound(first_kept); ++file) {
       for (auto part = file->second.parts.rbegin(); part != file->second.parts.rend(); ++part)
-        SYNOD_RETURN_IF_ERROR(store->Delete(part->second));
+        rounds[part->ends ? 0 : 1].push_back(std::move(*part));
     }
   }
-  return absl::OkStatus();
+  return rounds;
 }
 
-absl::Status DownloadArchive(ObjectStore* store, storage::FileSystem* fs, const std::string& directory) {
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<StoredChain> chains, ListChains(store));
-  if (chains.empty()) return absl::NotFoundError(store->Where("") + " has no backup of the ensemble");
-  SYNOD_RETURN_IF_ERROR(fs->CreateDirectories(directory));
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> present, fs->List(directory));
-  if (!present.empty()) return absl::FailedPreconditionError(directory + " is not empty; choose another directory");
-  absl::Status damage;
-  for (size_t i = 0; i < chains.size(); ++i) {
-    for (const auto& [number, file] : chains[i].files) {
-      if (file.is_backup && !file.ended) continue;
-      absl::Status status =
-          DownloadFile(store, file, fs, backup::ArchivePath(directory, i + 1, number, file.is_backup));
-      if (!absl::IsDataLoss(status)) SYNOD_RETURN_IF_ERROR(status);
-      if (!status.ok()) damage = std::move(status);
+}  // namespace
+
+absl::StatusOr<std::vector<StoredChain>> ListChains(ObjectStore* store) {
+  std::map<std::string, StoredChain> by_id;
+  std::map<std::string, std::vector<RedatingMark>> marks;
+  SYNOD_RETURN_IF_ERROR(store->List(kArchiveFolder, [&](const std::string& name) {
+    // ensemble/ID-CHAIN/NUMBER.KIND/OFFSET-TIME-more or -end, and ensemble/ID-CHAIN/NUMBER.redated/OFFSET-TIME
+    const std::vector<std::string> words = absl::StrSplit(name, absl::ByAnyChar("/-."));
+    const bool is_mark = words.size() == 7 && words[4] == "redated";
+    uint64_t number = 0, offset = 0;
+    int64_t time_ms = 0;
+    if ((words.size() != 8 && !is_mark) || !absl::SimpleAtoi(words[3], &number) ||
+        !absl::SimpleAtoi(words[5], &offset) || !ParsePartTime(words[6], &time_ms))
+      return absl::OkStatus();
+    const std::string id = words[1] + "-" + words[2];
+    if (is_mark) {
+      marks[id].push_back({{number, offset}, time_ms});
+      by_id[id].marks.push_back(name);
+      return absl::OkStatus();
+    }
+    StoredFile& file = by_id[id].files[number];
+    file.is_backup = words[4] == "backup";
+    file.parts.push_back({offset, time_ms, file.is_backup && words[7] == "end", name});
+    file.ended |= file.parts.back().ends;
+    return absl::OkStatus();
+  }));
+  std::vector<StoredChain> chains;
+  chains.reserve(by_id.size());
+  for (auto& [id, chain] : by_id) {
+    chain.id = id;
+    DateChain(marks[id], &chain);
+    chains.push_back(std::move(chain));
+  }
+  std::ranges::stable_sort(chains, {}, [](const StoredChain& one) { return std::pair(one.time_ms, one.named_ms); });
+  return chains;
+}
+
+absl::Status RedateChain(ObjectStore* store, const StoredChain& chain, int64_t time_ms) {
+  const auto& [number, file] = *chain.files.rbegin();
+  return store->Put(absl::StrFormat("%s%s/%010d.redated/%012d-%013d", kArchiveFolder, chain.id, number,
+                                    file.parts.back().offset, time_ms),
+                    "");
+}
+
+absl::StatusOr<StoredOwner> StoredOwner::Read(ObjectStore* store) {
+  StoredOwner owner;
+  SYNOD_ASSIGN_OR_RETURN(owner.lineage, GetIfIntact(store, kLineageObject));
+  SYNOD_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, GetIfIntact(store, kHistoryObject));
+  if (!bytes) return owner;
+  ByteReader in(*bytes);
+  absl::StatusOr<History> history = History::Decode(in.Blob());
+  const uint64_t takeovers = in.Varint();
+  const int64_t stored_ms = in.SignedVarint();
+  if (!in.ok() || !history.ok()) return owner;
+  return StoredOwner{std::move(owner.lineage), *std::move(history), takeovers, stored_ms};
+}
+
+absl::Status StoredOwner::Write(ObjectStore* store) const {
+  if (lineage != history->lineage) SYNOD_RETURN_IF_ERROR(store->Put(kLineageObject, history->lineage));
+  ByteWriter out;
+  out.Blob(history->Encode());
+  out.Varint(takeovers);
+  out.SignedVarint(stored_ms);
+  return store->Put(kHistoryObject, out.bytes());
+}
+
+PrunedArchive PruneStoredArchive(ObjectStore* store, const AgreedTime& now, absl::Duration keep, bool dry_run,
+                                 const ArchiveProgress& progress) {
+  absl::StatusOr<std::vector<StoredChain>> chains = ListChains(store);
+  PrunedArchive pruned{.status = chains.status()};
+  if (!chains.ok()) return pruned;
+  const int64_t oldest_ms = OldestTimeToKeep(*chains, now, keep);
+  const auto rounds = PlanPruning(*std::move(chains), oldest_ms);
+  const uint64_t total = rounds[0].size() + rounds[1].size() + rounds[2].size();
+  RequestQueue<absl::Status> deletions(dry_run ? 1 : store->parallelism());
+  for (const std::vector<StoredPart>& round : rounds) {
+    for (size_t added = 0, taken = 0;; ++taken) {
+      for (; added < round.size() && pruned.status.ok() && !deletions.full(); ++added)
+        deletions.Add([=, &name = round[added].name] { return dry_run ? absl::OkStatus() : store->Delete(name); });
+      if (deletions.empty()) break;
+      const absl::Status deleted = deletions.Take();
+      pruned.status.Update(deleted);
+      if (!deleted.ok()) continue;
+      progress(++pruned.objects, total);
+      const int64_t time_ms = round[taken].time_ms;
+      if (time_ms != 0 && (pruned.first_ms == 0 || time_ms < pruned.first_ms)) pruned.first_ms = time_ms;
+      pruned.last_ms = std::max(pruned.last_ms, time_ms);
     }
   }
-  return damage;
+  return pruned;
 }
 
 }  // namespace synod::stores

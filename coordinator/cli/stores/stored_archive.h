@@ -1,45 +1,77 @@
-// Keeps the ensemble's archive in a store, whose objects cannot grow: each file is stored as parts
-// (docs/internals/formats/archive.md).
+// The ensemble's archive in a store, whose objects cannot grow: each file is stored as parts
+// (docs/internals/formats/archive.md). This lists and prunes them.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
-#include <utility>
+#include <vector>
 
-#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "coordinator/cli/stores/agreed_time.h"
+#include "coordinator/cli/stores/history.h"
 #include "coordinator/cli/stores/object_store.h"
-#include "coordinator/runtime/files/file.h"
 
 namespace synod::stores {
 
-// One thread.
-class ArchiveUploader {
- public:
-  // `directory` is a new archive. `id` is random. The pointers outlive the object.
-  ArchiveUploader(storage::FileSystem* fs, std::string directory, ObjectStore* store, uint32_t id)
-      : fs_(fs), directory_(std::move(directory)), store_(store), id_(id) {}
+inline constexpr char kArchiveFolder[] = "ensemble/";
+// A part of a log is all that the file has gained, so it ends with a whole frame.
+inline constexpr uint64_t kBackupPartBytes = 16 << 20;
+// For all parts on their way at once. One part of a log can be as large.
+inline constexpr uint64_t kArchiveBytesInFlight = 64 << 20;
 
-  // Stores what the directory has gained, and deletes the files that will not grow. Call it between two appends, and
-  // again after an error. Returns whether a backup was among them.
-  absl::StatusOr<bool> Upload(int64_t now_ms);
+// Counts objects. It is called on the caller's thread.
+using ArchiveProgress = std::function<void(uint64_t done, uint64_t total)>;
 
- private:
-  storage::FileSystem* const fs_;
-  const std::string directory_;
-  ObjectStore* const store_;
-  const uint32_t id_;
-  std::map<std::string, uint64_t> uploaded_;  // bytes, by path
+struct StoredPart {
+  uint64_t offset = 0;
+  int64_t time_ms = 0;  // as corrected by the chain's marks
+  bool ends = false;    // it is the last part of a backup
+  std::string name;
 };
 
-// FailedPrecondition: the store holds the archive of an ensemble with another lineage.
-absl::Status ClaimStoredArchive(ObjectStore* store, const std::string& lineage);
+struct StoredFile {
+  bool is_backup = false;
+  bool ended = false;             // a backup has its last part
+  int64_t time_ms = 0;            // of the newest part
+  std::vector<StoredPart> parts;  // by offset; a repeated upload overlaps the first
+};
 
-// Deletes what no restore to `oldest_ms` or later needs.
-absl::Status PruneStoredArchive(ObjectStore* store, int64_t oldest_ms);
+struct StoredChain {
+  std::string id;                        // "ID-CHAIN"
+  int64_t time_ms = 0;                   // of the newest part
+  int64_t named_ms = 0;                  // the same without corrections, and without unfinished backups
+  std::map<uint64_t, StoredFile> files;  // by number
+  std::vector<std::string> marks;        // the objects that correct its times
+};
 
-// Writes the store's archive into a new or empty directory. It leaves out a backup whose upload did not end. DataLoss:
-// a part is missing; the other files are there all the same.
-absl::Status DownloadArchive(ObjectStore* store, storage::FileSystem* fs, const std::string& directory);
+// Ordered by their newest parts.
+absl::StatusOr<std::vector<StoredChain>> ListChains(ObjectStore* store);
+// From now on, the parts that `chain` has count as no newer than `time_ms`.
+absl::Status RedateChain(ObjectStore* store, const StoredChain& chain, int64_t time_ms);
+
+// Who writes to the store (P7). What is missing or damaged is nullopt.
+struct StoredOwner {
+  std::optional<std::string> lineage;  // all that release 0.4 stores
+  std::optional<History> history;
+  uint64_t takeovers = 0;
+  int64_t stored_ms = 0;  // a part with this time has been stored
+
+  static absl::StatusOr<StoredOwner> Read(ObjectStore* store);
+  // Stores `history` and the numbers, and the history's lineage unless it is `lineage`.
+  absl::Status Write(ObjectStore* store) const;
+};
+
+struct PrunedArchive {
+  uint64_t objects = 0;
+  int64_t first_ms = 0, last_ms = 0;  // the times of the oldest and the newest of them
+  absl::Status status;                // an error: there was more to delete
+};
+
+// Deletes what no restore within `keep` needs. A dry run only counts it.
+PrunedArchive PruneStoredArchive(ObjectStore* store, const AgreedTime& now, absl::Duration keep, bool dry_run,
+                                 const ArchiveProgress& progress);
 
 }  // namespace synod::stores

@@ -171,19 +171,38 @@ void Source::Unpin(Backup* backup) {
   deps_.worker->Post([reader = std::exchange(backup->reader, nullptr)] {});
 }
 
-absl::Status Source::Finish(uint64_t id, bool verified) {
-  const auto it = backups_.find(id);
-  if (it == backups_.end()) return UnknownBackupError();
-  if (!verified || !it->second.sent || it->second.request.uncounted) {
-    Fail(id, absl::CancelledError("the client gave up"));
-    return absl::OkStatus();
+absl::Status Source::Finish(const FinishRequest& request) {
+  const auto it = std::ranges::find_if(backups_, [&request](const auto& entry) {
+    const auto& [id, backup] = entry;
+    if (!request.pending) return id == request.id;
+    return backup.sent && !backup.request.uncounted && (id == request.id || backup.header.time_ms == request.cut_ms);
+  });
+  if (it == backups_.end()) {
+    if (request.pending || request.cut_ms <= 0) return UnknownBackupError();
+    if (request.verified) {
+      CountSuccess(request.cut_ms);
+    } else {
+      SLOG_WARN_LIMITED("a backup failed: the client could not upload it");
+      ++metrics_.failed;
+    }
+  } else if (request.pending) {
+    backups_.erase(it);
+  } else if (!request.verified || !it->second.sent || it->second.request.uncounted) {
+    Fail(request.id, absl::CancelledError("the client gave up"));
+  } else {
+    CountSuccess(it->second.header.time_ms);
+    backups_.erase(it);
   }
-  const Header& header = it->second.header;
-  SLOG_INFO_LIMITED("the backup at index {} is complete", header.meta.index.value());
-  ++metrics_.completed;
-  metrics_.last_success_ms = std::max(metrics_.last_success_ms.load(), header.time_ms);
-  backups_.erase(it);
   return absl::OkStatus();
+}
+
+void Source::CountSuccess(int64_t cut_ms) {
+  SLOG_INFO_LIMITED("a backup is complete");
+  ++metrics_.completed;
+  // A time in the future is from before the clock was corrected, and would hide that later backups fail.
+  const int64_t now_ms = deps_.clock->WallMillis();
+  const int64_t last_ms = metrics_.last_success_ms;
+  metrics_.last_success_ms = std::max(last_ms > now_ms ? 0 : last_ms, std::min(cut_ms, now_ms));
 }
 
 void Source::Fail(uint64_t id, const absl::Status& why) {

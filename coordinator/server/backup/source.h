@@ -69,6 +69,12 @@ class Source {
     LogIndex retain_from;
     bool uncounted = false;
   };
+  struct FinishRequest {
+    uint64_t id = 0;
+    bool verified = false;
+    bool pending = false;
+    int64_t cut_ms = 0;
+  };
   struct LogRequest {
     uint64_t archiver = 0;
     LogPosition position;
@@ -91,7 +97,7 @@ class Source {
   void Begin(const BeginRequest& request, Callback<Cut> done);
   // `done` may run on the worker.
   void ReadChunk(uint64_t id, uint64_t number, Callback<interfaces::SnapshotChunk> done);
-  absl::Status Finish(uint64_t id, bool verified);
+  absl::Status Finish(const FinishRequest& request);
   void ReadLog(const LogRequest& request, Callback<LogReply> done);
   // Fails the calls that wait, and all later ones.
   void Stop();
@@ -120,6 +126,7 @@ class Source {
   void TakeCut(uint64_t id);
   void OnCut(uint64_t id, const absl::Status& written, LogIndex index);
   void OnLastChunk(uint64_t id);
+  void CountSuccess(int64_t cut_ms);
   void Fail(uint64_t id, const absl::Status& why);
   void Unpin(Backup* backup);
   size_t Running() const;

@@ -89,7 +89,7 @@ grpc::ServerUnaryReactor* BackupService::ReadChunk(grpc::CallbackServerContext* 
 grpc::ServerUnaryReactor* BackupService::Finish(grpc::CallbackServerContext* context,
                                                 const v1::FinishBackupRequest* request, v1::FinishBackupReply*) {
   return Dispatch("Finish", request->credentials(), context, [this, request](const FinishAudited& finish) {
-    finish(source_->Finish(request->backup_id(), request->verified()));
+    finish(source_->Finish({request->backup_id(), request->verified(), request->pending(), request->cut_ms()}));
   });
 }
 

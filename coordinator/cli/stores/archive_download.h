@@ -1,0 +1,27 @@
+// Turns the archive in a store into a directory that `synod-coordinator --restore` reads.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "coordinator/base/ids.h"
+#include "coordinator/cli/stores/stored_archive.h"
+#include "coordinator/runtime/files/file.h"
+
+namespace synod::stores {
+
+// The subdirectory of an archive for the chains of a lineage that another has taken over from.
+std::string LineageDirectory(const std::string& directory, EnsembleId lineage);
+
+struct DownloadedArchive {
+  std::vector<std::string> other_lineages;  // their directories
+  std::vector<std::string> damage;          // what is missing or damaged, and what the directory lacks for it
+};
+
+// `directory` is new, empty, or left by a download that failed, which this continues. It has no archive until all is
+// downloaded. A backup whose upload did not end is left out. NotFound: the store has no backup.
+absl::StatusOr<DownloadedArchive> DownloadArchive(ObjectStore* store, storage::FileSystem* fs,
+                                                  const std::string& directory, const ArchiveProgress& progress);
+
+}  // namespace synod::stores
