@@ -19,7 +19,7 @@ class Garage(Process):
         self._config.parent.mkdir(parents=True, exist_ok=True)
         self._config.write_text(f'''metadata_dir = "{directory}/meta"\ndata_dir = "{directory}/data"\ndb_engine = "sqlite"
             replication_factor = 1\nrpc_bind_addr = "127.0.0.1:{rpc}"\nrpc_public_addr = "127.0.0.1:{rpc}"\nrpc_secret = "{"1" * 64}"
-            [s3_api]\ns3_region = "garage"\napi_bind_addr = "127.0.0.1:{port}"\n''')
+            [s3_api]\ns3_region = "garage"\napi_bind_addr = "127.0.0.1:{port}"\nroot_domain = ".localhost"\n''')
         self.start()
         self._admin("layout", "assign", "-z", "one", "-c", "1G", self._admin("node", "id", "-q").stdout.split("@")[0])
         self._admin("layout", "apply", "--version", "1")
@@ -35,6 +35,9 @@ class Garage(Process):
         done = subprocess.run([GARAGE, "-c", self._config, *words], capture_output=True, text=True, check=False)
         check(done.returncode == 0 or not must, f"garage {words}: {done.stderr}")
         return done
+
+    def limit_bucket(self, size):
+        self._admin("bucket", "set-quotas", "backups", "--max-size", size)
 
     def settings(self, secret=SECRET):
         return f"endpoint={self.endpoint}\nregion=garage\naccess.key.id={KEY_ID}\nsecret.access.key={secret}\n"
