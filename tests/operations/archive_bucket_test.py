@@ -86,7 +86,10 @@ def test_a_backup_counts_only_when_the_bucket_has_it(site, server, bucket, store
         puts = bucket.requests["PUT"]
         eventually(lambda: bucket.requests["PUT"] > puts + 5, "it goes on trying", DEADLINE)
         assert "Wrote" not in archiver.output() and counted() == [0, 3, 0] and metric(server, "synod_archive_timestamp_seconds") == 0
-        assert len(list(Path(site.path).glob("tmp/*/*.backup"))) == 1
+        spooled, = Path(site.path).glob("tmp/*/*.backup")
+        with open(spooled.with_name("sparse.log"), "wb") as file:
+            file.truncate(1 << 30)
+        eventually(lambda: "the log is not read until" in archiver.output(), "the temporary directory stops growing", DEADLINE)
         bucket.refuse = None
         archived(site, *store)
         eventually(lambda: "Wrote" in archiver.output() and counted()[2] > 0, "the backup counts", DEADLINE)

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <random>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"

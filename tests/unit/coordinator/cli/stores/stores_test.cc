@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <vector>
 
 #include "coordinator/cli/stores/object_store.h"
 #include "coordinator/cli/stores/s3_config.h"
