@@ -26,8 +26,8 @@ constexpr char kEncryptedFolder[] = "synod-encrypted/";
 constexpr char kKeyMarkerFolder[] = "synod-encrypted/keys/";
 constexpr const char* kPlaintextFolders[] = {"points/", "chunks/", "ensemble/"};
 constexpr char kMarkerText[] = "This store is encrypted. Synod needs --key-file to use it.\n";
-// The encrypted copies that are being uploaded: two full chunks.
-constexpr size_t kEncryptingBytesMax = 40 << 20;
+// Large objects take turns in a few buffers, so that their encrypted copies do not double the backup's memory.
+constexpr size_t kLargeObjectBytes = 4 << 20, kLargeObjectBuffers = 2;
 
 // The objects at which release 0.4 stops instead of adding plaintext: a newest restore point of an unknown format
 // version, and a lineage that no ensemble has.
@@ -52,6 +52,10 @@ absl::StatusOr<bool> FindObject(ObjectStore* store, const std::string& folder,
   if (any || status.ok()) return any;
   // These are a command's first requests, so their errors are about the store and not about the folder.
   return absl::Status(status.code(), absl::StrReplaceAll(status.message(), {{store->Where(folder), store->Where("")}}));
+}
+
+absl::StatusOr<bool> HasEncryptedObjects(ObjectStore* store) {
+  return FindObject(store, kEncryptedFolder, [](const std::string&) { return true; });
 }
 
 // Passes requests on once the store is known not to be encrypted.
@@ -83,8 +87,7 @@ class PlaintextStore final : public ObjectStore {
   absl::Status Check(bool writes) {
     const std::lock_guard lock(mutex_);
     if (writes ? may_write_ : may_read_) return absl::OkStatus();
-    SYNOD_ASSIGN_OR_RETURN(const bool encrypted,
-                           FindObject(store_.get(), kEncryptedFolder, [](const std::string&) { return true; }));
+    SYNOD_ASSIGN_OR_RETURN(const bool encrypted, HasEncryptedObjects(store_.get()));
     if (encrypted) return absl::FailedPreconditionError(Where("") + " is encrypted; name its keys with --key-file");
     may_read_ = true;
     may_write_ = writes;
@@ -105,14 +108,18 @@ class EncryptedStore final : public ObjectStore {
     if (EncryptedBytes(bytes.size()) > kObjectBytesMax)
       return absl::InvalidArgumentError(Where(name) + " would be larger than any object of a backup");
     SYNOD_ASSIGN_OR_RETURN(const ObjectKey key, KeyForWriting());
-    std::unique_lock lock(memory_mutex_);
-    memory_freed_.wait(lock, [&] { return encrypting_ == 0 || encrypting_ + bytes.size() <= kEncryptingBytesMax; });
-    encrypting_ += bytes.size();
+    if (bytes.size() < kLargeObjectBytes)
+      return store_->Put(kEncryptedFolder + name, EncryptObject(key, name, bytes, ""));
+    std::unique_lock lock(buffers_mutex_);
+    buffer_returned_.wait(lock, [this] { return !buffers_.empty(); });
+    std::string buffer = std::move(buffers_.back());
+    buffers_.pop_back();
     lock.unlock();
-    absl::Status status = store_->Put(kEncryptedFolder + name, EncryptObject(key, name, bytes));
+    buffer = EncryptObject(key, name, bytes, std::move(buffer));
+    absl::Status status = store_->Put(kEncryptedFolder + name, buffer);
     lock.lock();
-    encrypting_ -= bytes.size();
-    memory_freed_.notify_all();
+    buffers_.push_back(std::move(buffer));
+    buffer_returned_.notify_one();
     return status;
   }
 
@@ -157,9 +164,12 @@ class EncryptedStore final : public ObjectStore {
   }
 
   absl::Status NotEncrypted(const std::string& name) const {
+    SYNOD_ASSIGN_OR_RETURN(const bool mixed, HasEncryptedObjects(store_.get()));
     return absl::FailedPreconditionError(
         absl::StrCat(Where(""), " has objects that are not encrypted, such as ", Printable(name),
-                     "; encryption needs a new store, so choose an empty one, or leave out --key-file"));
+                     mixed ? "; stop the backup that writes them, and remove points/, chunks/ and ensemble/ there, but "
+                             "nothing in synod-encrypted/"
+                           : "; encryption needs a new store, so choose an empty one, or leave out --key-file"));
   }
 
   absl::StatusOr<Contents> Inspect() const {
@@ -276,9 +286,9 @@ class EncryptedStore final : public ObjectStore {
   absl::Status file_problem_;
   bool may_read_ = false, may_write_ = false;
 
-  std::mutex memory_mutex_;
-  std::condition_variable memory_freed_;
-  size_t encrypting_ = 0;  // bytes
+  std::mutex buffers_mutex_;
+  std::condition_variable buffer_returned_;
+  std::vector<std::string> buffers_ = std::vector<std::string>(kLargeObjectBuffers);  // those that are not in use
 };
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "coordinator/base/bytes.h"
@@ -102,6 +103,7 @@ absl::StatusOr<std::vector<ObjectKey>> ReadKeyFile(const std::string& path) {
   if (text.size() > kKeyFileBytesMax) return wrong("it is larger than 1 MiB, so it is not a key file");
   if (!file.eof()) return wrong("cannot read it: ", std::generic_category().message(errno));
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) return wrong("it is UTF-16; save it as UTF-8");
+  text = absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}});
   std::vector<ObjectKey> keys;
   int number = 0;
   for (absl::string_view line : absl::StrSplit(absl::StripPrefix(text, "\xEF\xBB\xBF"), '\n')) {
@@ -124,7 +126,7 @@ size_t EncryptedTailBytes(size_t plain) {
   return EncryptedBytes(CountSegments(std::min(plain, kObjectBytesMax)) * kSegmentBytes);
 }
 
-std::string EncryptObject(const ObjectKey& key, const std::string& name, std::string_view plain) {
+std::string EncryptObject(const ObjectKey& key, const std::string& name, std::string_view plain, std::string object) {
   char random[kRandomNonceBytes];
   randombytes_buf(random, sizeof random);
   ByteWriter trailer;
@@ -136,7 +138,7 @@ std::string EncryptObject(const ObjectKey& key, const std::string& name, std::st
   trailer.Append(kCipherMagic);
   const std::string bound = std::string(trailer.bytes()) + name;
 
-  std::string object;
+  object.clear();
   object.reserve(EncryptedBytes(plain.size()));
   for (size_t number = CountSegments(plain.size()), from = 0; number-- > 0;) {
     const size_t size = SizeOfSegment(plain.size(), number), to = object.size();

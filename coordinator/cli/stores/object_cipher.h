@@ -19,8 +19,8 @@ struct ObjectKey {
 // At least one key, in the file's order. An InvalidArgument names the line, and never quotes it.
 absl::StatusOr<std::vector<ObjectKey>> ReadKeyFile(const std::string& path);
 
-// REQUIRES: at most kObjectBytesMax of `plain`.
-std::string EncryptObject(const ObjectKey& key, const std::string& name, std::string_view plain);
+// The result reuses the memory of `object`. REQUIRES: at most kObjectBytesMax of `plain`.
+std::string EncryptObject(const ObjectKey& key, const std::string& name, std::string_view plain, std::string object);
 
 // The size of an encrypted object of `plain` bytes, and how much of a longer one's end is needed to decrypt that many.
 size_t EncryptedBytes(size_t plain);

@@ -173,13 +173,13 @@ TEST_F(EncryptedStoreTest, AKeyIsRefusedWhereThereIsPlaintext) {
   for (const char* name : {"points/a", "chunks/a/1", "ensemble/a/1", "ensemble/lineage"}) {
     Open(Key('a'));
     memory_->objects = {{name, "plain"}};
-    ExpectRefused(absl::StrCat("not encrypted, such as ", name));
+    ExpectRefused(absl::StrCat("not encrypted, such as ", name, "; encryption needs a new store"));
   }
   memory_->objects.clear();
   ASSERT_EQ(store_->Put("points/a", ""), absl::OkStatus());
   Open(Key('a'));
   memory_->objects["points/b"] = "plain";
-  ExpectRefused("not encrypted, such as points/b");
+  ExpectRefused("not encrypted, such as points/b; stop the backup that writes them");
 }
 
 TEST_F(EncryptedStoreTest, AWriterThatBeganOnAnEmptyStoreLooksAgainBeforeItWrites) {
@@ -247,7 +247,7 @@ TEST_F(EncryptedStoreTest, AKeyFileIsReadAsEditorsSaveItAndIsNeverQuoted) {
   const std::string hex(64, 'a'), id = read(hex);
   ASSERT_EQ(id.size(), 16);
   for (const std::string& text : {"\xEF\xBB\xBF" + hex + "\r\n", "# 2026\n\n" + Key('b') + " " + hex + " # new\n\n",
-                                  Key('A'), absl::Base64Escape(std::string(32, '\xAA'))})
+                                  Key('A'), "# 2026\r" + hex, absl::Base64Escape(std::string(32, '\xAA'))})
     EXPECT_EQ(read(text), id);
   for (const std::string& text : {hex.substr(2), hex.substr(1), hex + "aa", hex + hex, '"' + hex + '"', "key=" + hex}) {
     EXPECT_THAT(read("\n" + text), HasSubstr("line 2 is not a key"));
@@ -266,7 +266,11 @@ TEST_F(EncryptedStoreTest, ThreadsShareADirectoryWhileAKeyIsAdded) {
   RequestQueue<bool> queue(4);
   for (int i = 0; i < 12; ++i) {
     if (i == 6) key_file_.Replace(Key('a') + Key('b'));
-    queue.Add([this, name = absl::StrCat("chunks/", i)] { return store_->Put(name, name).ok() && Read(name) == name; });
+    // The first four wait for the buffers of large objects, and reuse them.
+    queue.Add([this, i] {
+      const std::string name = absl::StrCat("chunks/", i), text(i < 4 ? (4 << 20) + 4 - i : i, static_cast<char>(i));
+      return store_->Put(name, text).ok() && Read(name) == text;
+    });
   }
   while (!queue.empty()) EXPECT_TRUE(queue.Take());
   EXPECT_THAT((*OpenStore({root}))->Get("chunks/0", 0).status().message(), HasSubstr("is encrypted"));
