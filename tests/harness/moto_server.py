@@ -26,12 +26,13 @@ class Moto(Process):
 
     def curl(self, service, path, *options):
         """Headers and body. It works only while moto checks no signatures."""
-        return subprocess.run(["curl", "-sSi", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", f"aws:amz:us-east-1:{service}", "-u", "any:any",
-                               *options, self.endpoint + path], capture_output=True, text=True, check=True).stdout
+        return subprocess.run(["curl", "-sSi", "--fail-with-body", "--noproxy", "*", "--aws-sigv4", f"aws:amz:us-east-1:{service}",
+                               "-u", "any:any", *options, self.endpoint + path], capture_output=True, text=True, check=True).stdout
 
     def iam(self, action, **members):
         """The texts of the response's elements."""
-        form = [word for name, value in {"Action": action, "Version": "2010-05-08", **members}.items() for word in ("--data-urlencode", f"{name}={value}")]
+        members.update(Action=action, Version="2010-05-08")
+        form = [word for name, value in members.items() for word in ("--data-urlencode", f"{name}={value}")]
         return dict(re.findall(r"<(\w+)>([^<]*)</", self.curl("iam", "/", *form)))
 
     def check_signatures_after(self, requests):

@@ -3,8 +3,9 @@
     with S3Mock(delay=0.03) as bucket:
         site.synod("topic", "backup", *bucket.store(directory))
 
-Its attributes may be changed while it runs. `refuse(method, key, headers)` is asked about each request, on the mock's thread; the key of a listing is
-empty, and the headers' names are in lower case. It returns None, DROP, LOSE_REPLY, or (HTTP status, code, message) and perhaps a dict of headers.
+Its attributes may be changed while it runs. `refuse(method, key, headers)` is asked about each request, on the mock's thread; the key of a
+listing is empty, and the headers' names are in lower case. It returns None, DROP, LOSE_REPLY, or (HTTP status, code, message)
+and perhaps a dict of headers.
 """
 import asyncio
 import base64
@@ -16,7 +17,7 @@ import os
 import re
 import threading
 import time
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 from xml.sax.saxutils import escape
@@ -81,7 +82,8 @@ class _Connection(asyncio.Protocol):
         if response is not None and not self.transport.is_closing():
             status, body, headers = response
             headers = {"Date": email.utils.formatdate(self.mock.now(), usegmt=True), "Content-Length": len(body), **headers}
-            self.transport.write("".join([f"HTTP/1.1 {status} -\r\n", *(f"{name}: {value}\r\n" for name, value in headers.items()), "\r\n"]).encode() + body)
+            lines = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+            self.transport.write(f"HTTP/1.1 {status} -\r\n{lines}\r\n".encode() + body)
 
 
 class S3Mock:
@@ -98,7 +100,8 @@ class S3Mock:
         self.connections = self.in_flight = self.most_in_flight = 0
         self.transports, self._listings = set(), {}
         self._loop = asyncio.new_event_loop()
-        self._server = self._loop.run_until_complete(self._loop.create_server(lambda: _Connection(self), "127.0.0.1", 0, ssl=tls, backlog=512))
+        listening = self._loop.create_server(lambda: _Connection(self), "127.0.0.1", 0, ssl=tls, backlog=512)
+        self._server = self._loop.run_until_complete(listening)
         self.port = self._server.sockets[0].getsockname()[1]
         self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.port}"
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
@@ -136,10 +139,11 @@ class S3Mock:
 
     def new_session(self):
         """Temporary credentials, with the members that STS and a credential_process give them."""
-        key_id, secret, token, expiry = f"ASIA{len(self.keys)}", f"s3cret{os.urandom(8).hex()}", f"s3cret/{os.urandom(8).hex()}+=", self.now() + self.session_seconds
+        key_id, secret, token = f"ASIA{len(self.keys)}", f"s3cret{os.urandom(8).hex()}", f"s3cret/{os.urandom(8).hex()}+="
+        expiry = self.now() + self.session_seconds
         self.keys[key_id] = secret, token, expiry
         return {"AccessKeyId": key_id, "SecretAccessKey": secret, "SessionToken": token,
-                "Expiration": datetime.fromtimestamp(expiry, timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")}
+                "Expiration": datetime.fromtimestamp(expiry, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")}
 
     def serve(self, method, target, headers, body):
         """(status, body, headers), or None for no response."""
@@ -159,7 +163,8 @@ class S3Mock:
         return None if refusal else response
 
     def _check(self, method, path, query, headers, body):
-        key_id, scope, signed, given = re.fullmatch(r"AWS4-HMAC-SHA256 Credential=(.*?)/(.*), ?SignedHeaders=(.*), ?Signature=(.*)", headers["authorization"]).groups()
+        form = r"AWS4-HMAC-SHA256 Credential=(.*?)/(.*), ?SignedHeaders=(.*), ?Signature=(.*)"
+        key_id, scope, signed, given = re.fullmatch(form, headers["authorization"]).groups()
         secret, token, expiry = self.keys.get(key_id, (None, None, 0))
         if scope != f"{headers['x-amz-date'][:8]}/{self.region}/s3/aws4_request":
             return error(400, "AuthorizationHeaderMalformed", "the region is wrong", more=f"<Region>{self.region}</Region>")
@@ -185,7 +190,8 @@ class S3Mock:
             found = self.objects[key]
             if "range" not in headers:
                 return 200, found, {}
-            return (206, found[int(headers["range"].removeprefix("bytes=")):], {}) if found else error(416, "InvalidRange", "the object is empty")
+            tail = found[int(headers["range"].removeprefix("bytes=")):]
+            return (206, tail, {}) if found else error(416, "InvalidRange", "the object is empty")
         if method == "PUT" and self.object_lock and "content-md5" not in headers:
             return error(400, "InvalidRequest", "Object Lock needs a checksum")
         if self.versioned and key in self.objects:
@@ -202,7 +208,8 @@ class S3Mock:
             keys, start = self._listings[query["continuation-token"]]
         else:
             prefix, after = query.get("prefix", ""), query.get("start-after", "")
-            keys, start = sorted(key for key in {*self.objects, *(key for key, _ in self.noncurrent)} if key.startswith(prefix) and key > after), 0
+            known = {*self.objects, *(key for key, _ in self.noncurrent)}
+            keys, start = sorted(key for key in known if key.startswith(prefix) and key > after), 0
         end, more = start + self.page, "<IsTruncated>false</IsTruncated>"
         if end < len(keys):
             token = f"1/{len(self._listings)}+=="
@@ -213,9 +220,11 @@ class S3Mock:
 
     def _assume_role(self, form):
         self.requests["STS"] += 1
-        if (form["Action"], form["Version"]) != ("AssumeRoleWithWebIdentity", "2011-06-15") or not re.fullmatch(r"[\w+=,.@-]{2,64}", form["RoleSessionName"]):
+        named = re.fullmatch(r"[\w+=,.@-]{2,64}", form["RoleSessionName"])
+        if (form["Action"], form["Version"]) != ("AssumeRoleWithWebIdentity", "2011-06-15") or not named:
             return error(400, "InvalidAction", "no such action")
         if self.web_identities.get(form["WebIdentityToken"]) != form["RoleArn"]:
             return error(400, "InvalidIdentityToken", f"{form['WebIdentityToken']} is not accepted")
         members = "".join(f"<{name}>{value}</{name}>" for name, value in self.new_session().items())
-        return 200, f"<AssumeRoleWithWebIdentityResponse><Credentials>{members}</Credentials></AssumeRoleWithWebIdentityResponse>".encode(), {}
+        root = "AssumeRoleWithWebIdentityResponse"
+        return 200, f"<{root}><Credentials>{members}</Credentials></{root}>".encode(), {}

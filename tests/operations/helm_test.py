@@ -34,8 +34,9 @@ def the_chart_renders_consistent_and_restricted_objects(_):
     encrypted = render({**EVERYTHING, "continuousBackup.encrypted": True})["Deployment", "synod-continuous-backup"]
     equal([" --key-file /run/synod-secrets/store/backup.key" in " ".join(container["command"])
            for container in encrypted["spec"]["template"]["spec"]["containers"]], [True, True], "both backups have the key")
-    with_role = render({**EVERYTHING, "continuousBackup.serviceAccountName": "backup"})["Deployment", "synod-continuous-backup"]["spec"]["template"]
-    equal([each["spec"].get("serviceAccountName") for each in (templates["synod-continuous-backup"], with_role)], [None, "backup"])
+    with_role = render({**EVERYTHING, "continuousBackup.serviceAccountName": "backup"})["Deployment", "synod-continuous-backup"]
+    pods = templates["synod-continuous-backup"], with_role["spec"]["template"]
+    equal([pod["spec"].get("serviceAccountName") for pod in pods], [None, "backup"])
     for template in templates.values():
         check(template["spec"]["securityContext"]["runAsNonRoot"], "a pod may run as root")
         check(template["spec"]["containers"][0]["securityContext"]["readOnlyRootFilesystem"], "a root file system is writable")

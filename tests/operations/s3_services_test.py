@@ -1,6 +1,8 @@
-"""A store on what others have written: Garage, a file system that is full, and with `scripts/test.sh --long` also moto."""
+"""Stores with Garage, a full file system, the system's certificate authorities, and in `scripts/test.sh --long` also moto."""
 import json
 import os
+import ssl
+import subprocess
 import sys
 
 import pytest
@@ -8,7 +10,9 @@ import pytest
 from tests.harness.garage import KEY_ID, SECRET, Garage
 from tests.harness.http_proxy import http_proxy
 from tests.harness.moto_server import Moto
+from tests.harness.pki import Authority
 from tests.harness.pytest_suite import run_pytest
+from tests.harness.s3_mock import S3Mock
 from tests.operations.store_calls import open_store_fixture  # noqa: F401
 
 
@@ -43,6 +47,24 @@ def test_a_full_disk_is_named(open_store, tmp_path, limit):
     store.fails(f"put a {'x' * 9000}", "RESOURCE_EXHAUSTED", f"the disk of {tmp_path}/ is full")
 
 
+def test_the_systems_bundle_of_authorities_is_read_only_if_its_directory_lacks_the_issuer(open_store, tmp_path):
+    authority, context, system = Authority(tmp_path), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), tmp_path / "certs"
+    context.load_cert_chain(authority.issue("bucket").pem)
+    system.mkdir()
+    mounted = ["unshare", "--mount", "sh", "-c", f'mount --bind {system} /etc/ssl/certs && exec "$0" "$@"']
+    bundle = system / "ca-certificates.crt"
+    with S3Mock(tls=context) as bucket:
+        bundle.symlink_to(Authority(tmp_path, "other").cert)
+        open_store(bucket.settings(), wrapper=mounted).fails("put a x", "FAILED_PRECONDITION", "certificate", "ca.file")
+        bundle.unlink()
+        bundle.symlink_to(authority.cert)
+        open_store(bucket.settings(), wrapper=mounted)("put a x")
+        bundle.rename(system / "ca.pem")
+        subprocess.run(["openssl", "rehash", system], check=True)
+        bundle.write_text("reading this would fail")
+        open_store(bucket.settings(), wrapper=mounted)("put a x")
+
+
 if "moto" in os.environ.get("SYNOD_S3_SERVICES", "garage moto"):
     @pytest.fixture(name="moto")
     def moto_fixture(tmp_path):
@@ -57,7 +79,8 @@ if "moto" in os.environ.get("SYNOD_S3_SERVICES", "garage moto"):
                   "<Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>")
         role = moto.iam("CreateRole", RoleName="backup", AssumeRolePolicyDocument="{}")["Arn"]
         allowed = {"Effect": "Allow", "Action": ["s3:PutObject", "s3:GetObject", "s3:DeleteObject", "s3:ListBucket"], "Resource": "*"}
-        moto.iam("PutRolePolicy", RoleName="backup", PolicyName="backup", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [allowed]}))
+        policy = json.dumps({"Version": "2012-10-17", "Statement": [allowed]})
+        moto.iam("PutRolePolicy", RoleName="backup", PolicyName="backup", PolicyDocument=policy)
         moto.iam("CreateUser", UserName="user")
         key_id = moto.iam("CreateAccessKey", UserName="user")["AccessKeyId"]
         (tmp_path / "token").write_text("s3cret")
@@ -65,7 +88,8 @@ if "moto" in os.environ.get("SYNOD_S3_SERVICES", "garage moto"):
         moto.check_signatures_after(1)  # unlike STS, it would want one for the web identity
         open_store(f"{settings}credentials=web-identity\nsts.endpoint={moto.endpoint}", AWS_ROLE_ARN=role,
                    AWS_WEB_IDENTITY_TOKEN_FILE=str(tmp_path / "token")).round_trip()
-        open_store(f"{settings}access.key.id={key_id}\nsecret.access.key=wrong").fails("put a x", "PERMISSION_DENIED", "SignatureDoesNotMatch")
+        wrong = open_store(f"{settings}access.key.id={key_id}\nsecret.access.key=wrong")
+        wrong.fails("put a x", "PERMISSION_DENIED", "SignatureDoesNotMatch")
         moto.check_signatures_after("inf")
         assert "x-amz-server-side-encryption-aws-kms-key-id: alias/backup" in moto.curl("s3", "/backups/prod/a/3")
         versions = moto.curl("s3", "/backups?versions")

@@ -111,7 +111,7 @@ def test_the_services_clock_is_known_and_signs_only_if_asked(open_store, bucket)
     store.fails("put a x", "PERMISSION_DENIED", "clock is 2h", "behind", "correct.clock.skew")
     before, said = bucket.now(), int(store("time")) / 1000
     assert before - 30 < said < bucket.now() + 1
-    open_store(bucket.settings() + "correct.clock.skew=true").round_trip()
+    open_store(bucket.settings() + "correct.clock.skew=True").round_trip()
 
 
 @pytest.mark.parametrize("secure", [False, True])
@@ -165,7 +165,8 @@ def test_a_web_identity_is_exchanged_once_for_all_threads_and_again_when_it_has_
 
 def test_a_commands_credentials_are_renewed_before_they_expire(open_store, bucket, tmp_path):
     printed, seen = tmp_path / "the keys.json", watch(bucket)
-    soon = time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(time.time() + 2))  # the mock accepts them for longer, so no refusal renews them
+    # The mock accepts them for longer, so no refusal renews them.
+    soon = time.strftime("%Y-%m-%dT%H:%M:%S+00:00", time.gmtime(time.time() + 2))
     printed.write_text(json.dumps({"Version": 1, **bucket.new_session(), "Expiration": soon}))
     store = open_store(without_keys(bucket, "process") + f"credential.process=echo s3cret >&2; cat '{printed}'")
     store("put a x")
@@ -181,7 +182,8 @@ def test_a_failing_command_shows_none_of_its_output_and_is_ended(open_store, buc
     open_store(settings + "echo s3cret; exit 3").fails("get a", "UNAVAILABLE", "code 3")
     open_store(settings + "no-such-s3cret").fails("get a", "FAILED_PRECONDITION", "code 127")
     open_store(settings + "yes s3cret").fails("get a", "FAILED_PRECONDITION", "64 KiB")
-    open_store(f"{settings}sleep 600 & echo $! >{tmp_path}/pid; wait\ncredential.process.timeout.ms=1000").fails("get a", "UNAVAILABLE", "within 1s")
+    hanging = open_store(f"{settings}sleep 600 & echo $! >{tmp_path}/pid; wait\ncredential.process.timeout.ms=1000")
+    hanging.fails("get a", "UNAVAILABLE", "within 1s")
     child = Path("/proc", (tmp_path / "pid").read_text().strip(), "cwd")
     eventually(lambda: not child.exists(), "the command's child has ended")
     assert not bucket.requests
@@ -195,7 +197,8 @@ def test_wrong_settings_are_named(open_store, bucket):
                        ("credentials=s3cret", "credentials must be"), ("credentials=process", "access.key.id applies only"),
                        ("credential.process=s3cret", "only with credentials=process"), ("endpoint=http://127.0.0.1:x", "endpoint must be")):
         open_store(bucket.settings() + line).fails("get a", "INVALID_ARGUMENT", text)
-    for source, text in (("environment", "AWS_ACCESS_KEY_ID"), ("process", "credential.process is missing"), ("web-identity", "sts.endpoint is missing"),
+    for source, text in (("environment", "AWS_ACCESS_KEY_ID"), ("process", "credential.process is missing"),
+                         ("web-identity", "sts.endpoint is missing"),
                          (f"web-identity\nsts.endpoint={bucket.endpoint}", "AWS_ROLE_ARN is not set")):
         open_store(without_keys(bucket, source)).fails("get a", "INVALID_ARGUMENT", text)
 

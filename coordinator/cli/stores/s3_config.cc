@@ -102,7 +102,7 @@ class S3Values {
 
   // Whether it is `other`, and not the default.
   bool Switch(const char* key, const char* by_default, const char* other) {
-    const std::string& value = Optional(key);
+    const std::string value = absl::AsciiStrToLower(Optional(key));
     if (!value.empty() && value != by_default && value != other) Complain(key, " must be ", by_default, " or ", other);
     return value == other;
   }

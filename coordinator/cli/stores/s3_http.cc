@@ -85,7 +85,6 @@ void SetConnectionOptions(CURL* curl, const S3Config& config) {
 }
 
 absl::Status StatusOfTransfer(CURLcode code, const char* error, const S3Config& config) {
-  if (code == CURLE_OK) return absl::OkStatus();
   if (code == CURLE_ABORTED_BY_CALLBACK) return absl::CancelledError("interrupted");
   if (code == CURLE_WRITE_ERROR) return absl::DataLossError("it is larger than any object of a backup");
   const std::string why = Printable(absl::StrCat(error[0] != '\0' ? error : curl_easy_strerror(code),
@@ -186,6 +185,8 @@ absl::StatusOr<S3Response> S3Connections::Send(const S3Config& config, const S3R
   S3Response response;
   char error[CURL_ERROR_SIZE] = "";
   SetConnectionOptions(curl, config);
+  const bool without_bundle = config.ca_file.empty() && !needs_bundle_;
+  if (without_bundle) curl_easy_setopt(curl, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
   curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
   curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
@@ -202,18 +203,22 @@ absl::StatusOr<S3Response> S3Connections::Send(const S3Config& config, const S3R
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
   }
-  const absl::Status status = StatusOfTransfer(curl_easy_perform(curl), error, config);
+  const CURLcode code = curl_easy_perform(curl);
   long tunnel = 0;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.http);
   curl_easy_getinfo(curl, CURLINFO_HTTP_CONNECTCODE, &tunnel);
   curl_easy_reset(curl);  // keeps the connection
+  if (without_bundle && (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)) {
+    needs_bundle_ = true;
+    return Send(config, request);
+  }
   const std::lock_guard lock(mutex_);
   idle_.push_back(std::move(handle));
   if (tunnel == 403 || tunnel == 407 || response.http == 407)
     return absl::PermissionDeniedError(absl::StrCat("HTTP ", tunnel == 403 ? 403 : 407, " from the proxy ",
                                                     config.proxy,
                                                     "; check proxy.user and proxy.password in --store-config"));
-  if (!status.ok()) return status;
+  if (code != CURLE_OK) return StatusOfTransfer(code, error, config);
   return response;
 }
 

@@ -1,6 +1,7 @@
 // Requests to S3 and STS, through libcurl. It follows no redirect, and takes no proxy from the environment.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -70,6 +71,9 @@ class S3Connections {
   Handle TakeHandle();
 
   std::function<bool()> cancelled_;
+  // libcurl trusts the system's directory of certificate authorities and its bundle of them. Each connection would
+  // spend 0.1 s and 1 MB on the bundle, so it is left out until a certificate needs it.
+  std::atomic<bool> needs_bundle_ = false;
   std::mutex mutex_;  // guards idle_
   std::vector<Handle> idle_;
 };
