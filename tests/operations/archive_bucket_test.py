@@ -72,7 +72,8 @@ def archived(site, *target):
 
 def test_a_backup_counts_only_when_the_bucket_has_it(site, server, bucket, store):
     def counted():
-        return [metric(server, f"synod_{name}") for name in ("backups_completed", "backups_failed", "backup_last_success_timestamp_seconds")]
+        return [metric(server, name)
+                for name in ("synod_backups_completed", "synod_backups_failed", "synod_backup_last_success_timestamp_seconds")]
 
     bucket.refuse = refusing("PUT", 403, "AccessDenied")
     for failures, words in enumerate(((), FOLLOW), 1):
