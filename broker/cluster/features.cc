@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/znode_json.h"
 #include "coordinator/base/status_macros.h"
 
@@ -28,10 +29,10 @@ bool AllReplicasAreKnown(const ClusterImage& image) {
 }  // namespace
 
 Features SupportedFeatures(const std::vector<std::string>& held_back) {
-  Features features = {std::string(kPurgedOffsetFeature),   std::string(kTransactionsFeature),
-                       std::string(kConsumerGroupsFeature), std::string(kLogDirsFeature),
-                       std::string(kLogComparisonFeature),  std::string(kTopicLinksFeature),
-                       std::string(kUndeleteFeature),       std::string(kEligibleReplicasFeature)};
+  Features features = {
+      std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature),     std::string(kConsumerGroupsFeature),
+      std::string(kLogDirsFeature),      std::string(kLogComparisonFeature),    std::string(kTopicLinksFeature),
+      std::string(kUndeleteFeature),     std::string(kEligibleReplicasFeature), std::string(kKeptOffsetsFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

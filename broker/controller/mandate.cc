@@ -35,6 +35,13 @@ void Mandate::Commit(std::vector<Write> writes, absl::AnyInvocable<void(const Wr
   store_->Commit(std::move(writes), scope_.Bind(std::move(answered)));
 }
 
+void Mandate::List(std::string path, absl::AnyInvocable<void(const cluster::Store::Children&)> done) {
+  store_->List(std::move(path), /*with_data=*/true,
+               scope_.Bind([this, done = std::move(done)](const cluster::Store::Children& children) mutable {
+                 if (in_office_) done(children);
+               }));
+}
+
 void Mandate::After(absl::Duration delay, Task task) {
   executor_->PostAfter(delay, scope_.Bind([this, task = std::move(task)]() mutable {
     if (in_office_) std::move(task)();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -24,6 +25,8 @@ class Mandate {
   // As Store::Commit with at most kMaxWrites writes; WriteOutcome::failed and versions count from the first of
   // `writes`. `done` is not called when the time in office is over.
   void Commit(std::vector<cluster::Write> writes, absl::AnyInvocable<void(const cluster::WriteOutcome&)> done);
+  // As Store::List with data. `done` is not called when the time in office is over.
+  void List(std::string path, absl::AnyInvocable<void(const cluster::Store::Children&)> done);
   // Executor::PostAfter, unless the time in office is over by then.
   void After(absl::Duration delay, Task task);
 

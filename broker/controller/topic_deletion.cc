@@ -1,10 +1,13 @@
 #include "broker/controller/topic_deletion.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <set>
 #include <utility>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/topic_setting_table.h"
@@ -40,14 +43,52 @@ LeaderEpoch FloorAbove(const cluster::TopicInfo& topic, const cluster::ClusterIm
 cluster::KeptTopic KeptTopicOf(const std::string& name, const cluster::ClusterImage& image, int64_t until_ms) {
   const std::vector<cluster::PartitionInfo>& partitions = image.topic(name)->partitions;
   cluster::KeptTopic kept{until_ms, static_cast<int32_t>(partitions.size())};
+  // Replicas that are being added count too, or an unfinished copy could pass for a complete one that is gone.
   for (const cluster::PartitionInfo& partition : partitions)
-    kept.replicas += static_cast<int32_t>(partition.replicas.size() - partition.adding.size());
+    kept.replicas += static_cast<int32_t>(partition.replicas.size());
   for (const auto& [key, value] : cluster::FromStoredConfig(image.topic_config(name))) {
     if (cluster::FindTopicSetting(key) != nullptr && !key.ends_with(".throttled.replicas") &&
         value.size() <= kKeptSettingBytesMax)
       kept.config[key] = value;
   }
   return kept;
+}
+
+// Deletes the znodes of topics that are no longer kept, and of the oldest ones that exceed the limit. A topic's mark
+// has the first of its names, so it goes first.
+std::vector<Write> SurplusKeptOffsets(const cluster::Store::Children::value_type& znodes,
+                                      const cluster::ClusterImage& image) {
+  constexpr size_t kOverheadBytes = 150;
+  struct Znodes {
+    std::vector<std::string> names;
+    size_t bytes = 0;
+  };
+  std::map<std::pair<int64_t, TopicId>, Znodes, std::greater<>> newest_first;
+  for (const auto& [name, value] : znodes) {
+    const auto parsed = cluster::ParseKeptOffsetsName(name);
+    if (!parsed.has_value()) continue;
+    // The image may not show the deletion yet.
+    if (!image.tombstones().contains(parsed->topic_id) && value.czxid > image.zxid()) continue;
+    const cluster::KeptTopic* const kept = image.kept(parsed->topic_id);
+    Znodes& of_topic = newest_first[{kept == nullptr ? 0 : kept->until_ms, parsed->topic_id}];
+    of_topic.names.push_back(name);
+    of_topic.bytes += kOverheadBytes + name.size() + value.data.size();
+  }
+  std::vector<Write> writes;
+  size_t room = cluster::kKeptOffsetsTotalBytes;
+  size_t path_bytes = 0;
+  for (const auto& [key, of_topic] : newest_first) {
+    if (image.kept(key.second) != nullptr && of_topic.bytes <= room) {
+      room -= of_topic.bytes;
+      continue;
+    }
+    for (const std::string& name : of_topic.names) {
+      if (writes.size() == kMaxWrites || path_bytes > cluster::Store::kMaxBytes / 4) return writes;
+      writes.push_back(Write::DeleteTree(std::string(cluster::kKeptOffsetsPath) + "/" + name));
+      path_bytes += writes.back().path.size();
+    }
+  }
+  return writes;
 }
 
 }  // namespace
@@ -57,6 +98,7 @@ TopicDeletion::TopicDeletion(Mandate* mandate, const cluster::ClusterImage* imag
     : mandate_(mandate), image_(image), options_(options), clock_(clock) {
   OnImage();
   ExpireTombstones();
+  ExpireKeptOffsets();
 }
 
 void TopicDeletion::OnImage() {
@@ -121,6 +163,10 @@ void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo
   batch->writes.push_back(Write::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone(tombstone)));
   batch->bytes += batch->writes.back().data.size();
   batch->writes.back().make_parents = true;
+  if (tombstone.kept.has_value() && cluster::IsInForce(*image_, cluster::kKeptOffsetsFeature)) {
+    batch->writes.push_back(Write::Put(cluster::KeptOffsetsMarkPath(topic.id), ""));
+    batch->writes.back().make_parents = true;
+  }
   batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
   batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
   // The znode of a promoted topic stays, so that the link does not copy it again.
@@ -146,12 +192,24 @@ void TopicDeletion::ExpireTombstones() {
                                   tombstone.version));
     }
   }
-  const absl::Duration retention = options_->deleted_topic_retention;
-  absl::Duration next = absl::Minutes(1);
-  if (retention > absl::ZeroDuration()) next = std::clamp(retention / 60, absl::Seconds(1), next);
-  if (writes.size() == kMaxWrites) next = absl::Seconds(1);
+  const absl::Duration next = writes.size() == kMaxWrites ? absl::Seconds(1) : ExpiryInterval();
   if (!writes.empty()) mandate_->Commit(std::move(writes), [](const WriteOutcome&) {});
   mandate_->After(next, [this] { ExpireTombstones(); });
+}
+
+void TopicDeletion::ExpireKeptOffsets() {
+  mandate_->List(std::string(cluster::kKeptOffsetsPath), [this](const cluster::Store::Children& znodes) {
+    std::vector<Write> writes;
+    if (znodes.has_value()) writes = SurplusKeptOffsets(*znodes, *image_);
+    mandate_->After(writes.empty() ? ExpiryInterval() : absl::Seconds(1), [this] { ExpireKeptOffsets(); });
+    if (!writes.empty()) mandate_->Commit(std::move(writes), [](const WriteOutcome&) {});
+  });
+}
+
+absl::Duration TopicDeletion::ExpiryInterval() const {
+  const absl::Duration retention = options_->deleted_topic_retention;
+  if (retention <= absl::ZeroDuration()) return absl::Minutes(1);
+  return std::clamp(retention / 60, absl::Seconds(1), absl::Minutes(1));
 }
 
 void TopicDeletion::OnOutcome(const WriteOutcome& outcome) {

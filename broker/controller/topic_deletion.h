@@ -3,6 +3,7 @@
 // goes, /synod/epoch_floor is raised above the topic's leader epochs: a topic of the same name begins there, because
 // clients must never see an epoch go back. The transaction that removes a topic also writes its tombstone, without
 // which no broker erases its records (B9). It first tells them to keep the records, until the time is over (B30).
+// The groups' offsets are kept for as long (B35).
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,8 @@ class TopicDeletion {
   void AddPart(const std::string& name, const cluster::TopicInfo& topic, Batch* batch) const;
   void AddRemoval(const std::string& name, const cluster::TopicInfo& topic, Batch* batch) const;
   void ExpireTombstones();
+  void ExpireKeptOffsets();
+  absl::Duration ExpiryInterval() const;
   void OnOutcome(const cluster::WriteOutcome& outcome);
 
   Mandate* const mandate_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/access/principal.h"
+#include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/consumer/conversion.h"
@@ -52,6 +53,25 @@ bool HasValidOffset(const Commit& commit) {
   return std::ranges::any_of(commit.topics, [](const Commit::Topic& topic) {
     return std::ranges::any_of(topic.partitions, [](const auto& one) { return one.error == ErrorCode::kNone; });
   });
+}
+
+// A coordinator that takes over an interrupted removal finds only some of the offsets, so the first copy stays.
+cluster::Write KeepOffsets(const std::string& group, const Offsets& offsets, const std::string& topic) {
+  cluster::KeptOffsets kept;
+  for (const Offsets::Line& line : offsets.All()) {
+    if (line.partition.topic == topic) kept[line.partition.partition] = {line.value->offset, line.value->metadata};
+  }
+  std::string data = cluster::EncodeKeptOffsets(kept);
+  if (data.size() > cluster::kKeptOffsetsGroupBytes) data.clear();
+  auto write = cluster::Write::Put(cluster::KeptGroupOffsetsPath(offsets.IdOf(topic), group), std::move(data));
+  write.make_parents = write.keep_existing = true;
+  return write;
+}
+
+ErrorCode CheckAbsent(const Offsets& offsets, const TopicPartition& name) {
+  const bool absent =
+      offsets.Find(name.topic, name.partition) == nullptr && offsets.pending().ProducersUpTo(name, INT64_MAX).empty();
+  return absent ? ErrorCode::kNone : ErrorCode::kOperationNotAttempted;
 }
 
 std::string UserOrAnonymous(const std::string& principal) { return principal.empty() ? access::kAnonymous : principal; }
@@ -190,6 +210,11 @@ void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
     const cluster::TopicInfo* const info = Living(*world_->image, commit.by_id, &topic);
     for (Commit::Partition& partition : topic.partitions) {
       partition.error = info == nullptr && commit.by_id ? ErrorCode::kUnknownTopicId : CheckOffset(info, partition);
+      // An open write may be a commit that offsets_ does not show yet (B35).
+      if (commit.generation == cluster::kCommitIfAbsentGeneration && partition.error == ErrorCode::kNone) {
+        partition.error = open_writes_ > 0 ? ErrorCode::kCoordinatorLoadInProgress
+                                           : CheckAbsent(offsets_, {topic.name, partition.partition});
+      }
       if (!commit.copied) continue;
       const CommittedOffset* const own = offsets_.Find(topic.name, partition.partition);
       if (open_writes_ > 0 || (own != nullptr && own->offset >= partition.value.offset))
@@ -396,6 +421,9 @@ void LiveGroup::LookAtTopics() {
       if (!writes.empty()) Write(std::move(writes), [](ErrorCode) {});
       continue;
     }
+    // If this write fails, the queue drops the removal behind it too (B35).
+    if (world_->image->kept(offsets_.IdOf(topic)) != nullptr)
+      Write({KeepOffsets(name_, offsets_, topic)}, [](ErrorCode) {});
     for (Offsets::Removal& removal : offsets_.RemoveTopic(topic))
       Write(
           std::move(removal.writes), [](ErrorCode) {}, removal.nodes);

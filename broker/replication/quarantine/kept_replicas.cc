@@ -1,6 +1,5 @@
 #include "broker/replication/quarantine/kept_replicas.h"
 
-#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -12,11 +11,6 @@ namespace synod::broker::replication {
 namespace {
 
 constexpr size_t kRelabelsPerTurn = 4;
-
-// Far above the reserve, so that the space is free before a producer is refused.
-int64_t BytesToKeepFree(const log::DiskSpace& space) {
-  return std::min<int64_t>(static_cast<int64_t>(space.total_bytes() / 8), int64_t{4} << 30);
-}
 
 std::vector<Quarantine::Contents::key_type> NextToRelabel(const Quarantine::Contents& contents,
                                                           const cluster::ClusterImage& image) {
@@ -41,7 +35,8 @@ void KeptReplicas::FreeSpace() {
 absl::Status KeptReplicas::FreeSpaceIn(LogDirectory* directory) {
   const log::DiskSpace& space = *directory->log_files()->space();
   Quarantine& quarantine = *directory->quarantine();
-  int64_t missing_bytes = BytesToKeepFree(space) - static_cast<int64_t>(space.free_bytes());
+  int64_t missing_bytes =
+      cluster::BytesToKeepFree(static_cast<int64_t>(space.total_bytes())) - static_cast<int64_t>(space.free_bytes());
   if (space.full()) missing_bytes = INT64_MAX;
   if (missing_bytes <= 0 && quarantine.contents().size() <= kReplicasMax) return absl::OkStatus();
   std::map<std::pair<int64_t, TopicId>, int64_t> bytes_by_age;

@@ -4,6 +4,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/cluster/kept_offsets.h"
+#include "broker/model/error_code.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::cli {
@@ -84,6 +86,34 @@ absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group,
       brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
                        [&](auto& to) { return kafka::CommitOffsets(to, group, offsets, metadata); }));
   return FirstPartitionError(errors);
+}
+
+absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const std::string& group,
+                                            const Offsets& offsets, const kafka::OffsetMetadata& metadata) {
+  const auto attempt = [&]() -> absl::StatusOr<Offsets> {
+    // A broker of release 0.4 does not check the condition.
+    SYNOD_ASSIGN_OR_RETURN(Offsets own, CommittedOffsets(brokers, group));
+    std::erase_if(own, [&](const auto& entry) { return !offsets.contains(entry.first); });
+    Offsets absent = offsets;
+    std::erase_if(absent, [&](const auto& entry) { return own.contains(entry.first); });
+    if (absent.empty()) return own;
+    SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, GroupCoordinator(brokers, group));
+    SYNOD_ASSIGN_OR_RETURN(const kafka::PartitionErrors errors, brokers.Ask(coordinator, [&](auto& to) {
+      return kafka::CommitOffsets(to, group, absent, metadata, broker::cluster::kCommitIfAbsentGeneration);
+    }));
+    for (const auto& [partition, code] : errors) {
+      const auto error = static_cast<broker::ErrorCode>(code);
+      if (error == broker::ErrorCode::kUnknownMemberId)
+        return absl::FailedPreconditionError("it has members; stop them");
+      if (error == broker::ErrorCode::kOperationNotAttempted)
+        return absl::AbortedError("it is committing an offset for " + ToString(partition));
+      if (error == broker::ErrorCode::kUnknownTopicOrPartition)
+        return absl::AbortedError("its coordinator does not know " + ToString(partition));
+    }
+    SYNOD_RETURN_IF_ERROR(FirstPartitionError(errors));
+    return own;
+  };
+  return brokers.Retry([&] { return RetryIfUnavailable(attempt()); });
 }
 
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group) {

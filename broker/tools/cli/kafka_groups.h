@@ -29,6 +29,9 @@ absl::StatusOr<Offsets> CommittedOffsets(BrokerConnections& brokers, const std::
 // Commits in the group's name. FailedPrecondition: it has members, whose own commits count.
 absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group, const Offsets& offsets,
                            const kafka::OffsetMetadata& metadata = {});
+// The same for the partitions for which the group has no offset. Returns the offsets that it has for the others.
+absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const std::string& group,
+                                            const Offsets& offsets, const kafka::OffsetMetadata& metadata);
 // With all it has committed. NotFound; FailedPrecondition: it has members.
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group);
 

@@ -75,6 +75,14 @@ int64_t QuarantinedTopic::MissingPartitions() const {
   return std::max(partitions.rbegin()->first + 1, partition_count) - static_cast<int64_t>(partitions.size());
 }
 
+int64_t QuarantinedTopic::EndOffset(int32_t partition) const {
+  std::pair<int32_t, int64_t> newest(-1, 0);
+  if (const auto replicas = partitions.find(partition); replicas != partitions.end()) {
+    for (const QuarantinedReplica& replica : replicas->second) newest = std::max(newest, Recency(replica));
+  }
+  return newest.second;
+}
+
 std::string QuarantinedTopic::UnreadableReplica() const {
   for (const auto& [index, replicas] : partitions) {
     for (const QuarantinedReplica& replica : replicas) {
@@ -100,14 +108,7 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
 broker::cluster::Loss LossOfPartialAdoption(const QuarantinedTopic& topic, std::string reason) {
   broker::cluster::Loss loss{.kind = broker::cluster::kLeftOutLoss, .reason = std::move(reason)};
   const int64_t count = std::ssize(topic.partitions) + topic.MissingPartitions();
-  for (int32_t index = 0; index < count; ++index) {
-    std::pair<int32_t, int64_t> newest(-1, 0);
-    if (const auto replicas = topic.partitions.find(index); replicas != topic.partitions.end()) {
-      for (const QuarantinedReplica& replica : replicas->second)
-        newest = std::max(newest, std::pair(replica.last_epoch, replica.end_offset));
-    }
-    loss.Add({{topic.name, index}, newest.second});
-  }
+  for (int32_t index = 0; index < count; ++index) loss.Add({{topic.name, index}, topic.EndOffset(index)});
   return loss;
 }
 

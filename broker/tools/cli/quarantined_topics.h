@@ -34,6 +34,8 @@ struct QuarantinedTopic {
   int64_t Bytes() const;
   // How many partitions below the highest one no broker reports.
   int64_t MissingPartitions() const;
+  // Of the most recent log of the partition; 0 if there is none.
+  int64_t EndOffset(int32_t partition) const;
   // Such as "partition 3 on broker 1": a replica that its broker could not read. Empty: there is none.
   std::string UnreadableReplica() const;
 };

@@ -13,7 +13,6 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_acl_commands.h"
 #include "broker/tools/cli/kafka_topics.h"
-#include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/placement/reassignment_commands.h"
 #include "broker/tools/cli/setting_text.h"
 #include "broker/tools/cli/undelete_command.h"
@@ -207,8 +206,7 @@ int Delete(Environment& env, const TopicOptions& o) {
   if (!deleted.ok()) return FailChange(env, deleted, o.name);
   const int code = Done(env, o.name, "Deleted " + o.name, "deleted");
   const bool knows_ensemble = env.settings.brokers.empty() && access.brokers->security()->bootstrap_servers.empty();
-  if (const int64_t until_ms = topic.ok() && knows_ensemble ? KeptUntilMs(env, IdOfTopic(*topic)) : 0; until_ms > 0)
-    env.Notice(absl::StrCat("`synod topic undelete ", o.name, "` brings it back until ", WallTime(until_ms)));
+  if (topic.ok() && knows_ensemble) TellHowToUndelete(env, *access.brokers, o.name, *topic);
   return code;
 }
 

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <ostream>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,11 +12,16 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "broker/cluster/stored_config.h"
+#include "broker/cluster/undeletion.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/accepted_loss.h"
+#include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_znodes.h"
+#include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/quarantined_topics.h"
+#include "broker/tools/cli/undeleted_offsets.h"
+#include "broker/tools/client/log_dirs.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/base/system_random.h"
 #include "coordinator/cli/commands.h"
@@ -33,6 +39,7 @@ constexpr absl::Duration kUndeletePoll = absl::Milliseconds(100);
 struct UndeleteOptions {
   std::string name, id, as;
   bool partial = false;
+  bool groups = false;
 };
 
 struct DeletedTopic : cluster::Tombstone {
@@ -43,17 +50,20 @@ struct DeletedTopic : cluster::Tombstone {
   }
 };
 
-// Whether an undelete of it has registered the topic, which may have been deleted again.
-absl::StatusOr<bool> WasUndeleted(ClusterZnodes& znodes, const cluster::KeptTopic& kept) {
-  if (kept.new_id.empty()) return false;
+enum class UndeleteStage { kDeleted, kUndeleted, kDeletedAgain };
+
+absl::StatusOr<UndeleteStage> StageOfUndelete(ClusterZnodes& znodes, const cluster::KeptTopic& kept) {
+  if (kept.new_id.empty()) return UndeleteStage::kDeleted;
   SYNOD_ASSIGN_OR_RETURN(const auto topic, znodes.Get(cluster::TopicPath(kept.new_name)));
+  if (topic.has_value() && RegisteredTopicId(topic->data.value_or("")) == kept.new_id) return UndeleteStage::kUndeleted;
   SYNOD_ASSIGN_OR_RETURN(const auto tombstone, znodes.Get(cluster::TombstonePath(kept.new_id)));
-  return tombstone.has_value() || (topic.has_value() && RegisteredTopicId(topic->data.value_or("")) == kept.new_id);
+  return tombstone.has_value() ? UndeleteStage::kDeletedAgain : UndeleteStage::kDeleted;
 }
 
 // Oldest first. An empty `name` or `id` matches all.
 absl::StatusOr<std::vector<DeletedTopic>> ReadDeletedTopics(ClusterZnodes& znodes, const std::string& name,
-                                                            const std::string& id) {
+                                                            const std::string& id,
+                                                            UndeleteStage wanted = UndeleteStage::kDeleted) {
   SYNOD_ASSIGN_OR_RETURN(const auto nodes, znodes.Children(cluster::kTombstonesPath));
   std::vector<DeletedTopic> topics;
   for (const client::ListEntry& node : nodes) {
@@ -62,8 +72,8 @@ absl::StatusOr<std::vector<DeletedTopic>> ReadDeletedTopics(ClusterZnodes& znode
     if (!topic.kept.has_value() || !broker::TopicId::Parse(node.name, &topic.id) ||
         (!name.empty() && topic.topic != name) || (!id.empty() && node.name != id))
       continue;
-    SYNOD_ASSIGN_OR_RETURN(const bool done, WasUndeleted(znodes, *topic.kept));
-    if (!done) topics.push_back(std::move(topic));
+    SYNOD_ASSIGN_OR_RETURN(const UndeleteStage stage, StageOfUndelete(znodes, *topic.kept));
+    if (stage == wanted) topics.push_back(std::move(topic));
   }
   std::ranges::sort(topics, {}, &DeletedTopic::deleted_ms);
   return topics;
@@ -74,24 +84,80 @@ std::string SeveralDeletedTopics(const std::vector<DeletedTopic>& topics) {
                       "; choose one with --id, from `synod topic undelete`");
 }
 
+absl::StatusOr<std::vector<int32_t>> BrokersBelow(ClusterZnodes& znodes, std::string_view path) {
+  SYNOD_ASSIGN_OR_RETURN(const auto nodes, znodes.Children(path));
+  std::vector<int32_t> brokers;
+  for (const client::ListEntry& node : nodes) {
+    if (int32_t id = 0; absl::SimpleAtoi(node.name, &id)) brokers.push_back(id);
+  }
+  return brokers;
+}
+
+// Adds what the brokers below `brokers_path` report under the id, and returns how many replicas of `topic` are
+// readable.
+absl::StatusOr<int32_t> ReadKeptReplicas(ClusterZnodes& znodes, std::string_view brokers_path,
+                                         const broker::TopicId& id, QuarantinedTopic* topic) {
+  SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> brokers, BrokersBelow(znodes, brokers_path));
+  for (const int32_t broker : brokers) {
+    SYNOD_ASSIGN_OR_RETURN(const auto node, znodes.Get(cluster::QuarantineReportPath(broker::BrokerId(broker), id)));
+    if (node.has_value()) AddQuarantineReport(broker, node->data.value_or(""), topic);
+  }
+  std::set<std::pair<int32_t, int32_t>> readable;
+  for (const auto& [index, replicas] : topic->partitions) {
+    for (const QuarantinedReplica& replica : replicas) {
+      if (replica.end_offset >= 0) readable.emplace(index, replica.broker);
+    }
+  }
+  return static_cast<int32_t>(readable.size());
+}
+
+// It counts only running brokers, because the report of a stopped one outlives its disk.
 absl::Status ListDeletedTopics(Environment& env, ClusterZnodes& znodes) {
   SYNOD_ASSIGN_OR_RETURN(const std::vector<DeletedTopic> topics, ReadDeletedTopics(znodes, "", ""));
-  std::vector<std::vector<std::string>> rows = {{"TOPIC", "ID", "PARTITIONS", "DELETED", "KEPT UNTIL"}};
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "ID", "PARTITIONS", "DELETED", "REPLICAS", "KEPT UNTIL"}};
+  bool lacks_replicas = false;
   for (const DeletedTopic& topic : topics) {
+    const cluster::KeptTopic& kept = *topic.kept;
+    QuarantinedTopic reports;
+    SYNOD_ASSIGN_OR_RETURN(int32_t reported, ReadKeptReplicas(znodes, cluster::kBrokerIdsPath, topic.id, &reports));
+    if (!kept.new_id.empty()) {
+      SYNOD_ASSIGN_OR_RETURN(reported, ReadKeptReplicas(znodes, cluster::kBrokerIdsPath, kept.new_id, &reports));
+    }
+    lacks_replicas |= reported < kept.replicas;
     if (env.settings.json) {
       env.io.out << JsonText({{"topic", topic.topic},
                               {"id", topic.id.ToString()},
-                              {"partitions", topic.kept->partitions},
+                              {"partitions", kept.partitions},
                               {"deleted_ms", topic.deleted_ms},
-                              {"kept_until_ms", topic.kept->until_ms}})
+                              {"kept_until_ms", kept.until_ms},
+                              {"replicas", kept.replicas},
+                              {"kept_replicas", reported}})
                  << std::endl;
     }
-    rows.push_back({topic.topic, topic.id.ToString(), absl::StrCat(topic.kept->partitions), WallTime(topic.deleted_ms),
-                    WallTime(topic.kept->until_ms)});
+    rows.push_back({topic.topic, topic.id.ToString(), absl::StrCat(kept.partitions), WallTime(topic.deleted_ms),
+                    absl::StrCat(reported, " of ", kept.replicas),
+                    reported == 0 ? "no running broker has its files" : WallTime(kept.until_ms)});
   }
   if (!env.settings.json && !topics.empty()) env.io.out << AlignedTable(rows) << std::flush;
   if (topics.empty()) env.Notice("the brokers keep no deleted topic; --servers must include the brokers' chroot");
+  if (lacks_replicas)
+    env.Notice("a missing replica is on a stopped broker, or is gone because its disk was lost or short of space");
   return absl::OkStatus();
+}
+
+// One of its replicas is on this broker, and perhaps in a log directory that is short of space. -1: none is known.
+int32_t BrokerThatErasesEarly(BrokerConnections& brokers, const kafka::Topic& topic) {
+  std::set<int32_t> holders;
+  for (const auto& [index, partition] : topic.partitions)
+    holders.insert(partition.in_sync.begin(), partition.in_sync.end());
+  for (const int32_t id : holders) {
+    const auto usage = brokers.Ask(id, [](auto& to) { return kafka::DescribeLogDirs(to); });
+    const auto is_short = [](const kafka::LogDir& directory) {
+      return directory.total_bytes > 0 && directory.free_bytes < cluster::BytesToKeepFree(directory.total_bytes);
+    };
+    if (usage.ok() && std::ranges::any_of(usage->directories, is_short)) return id;
+  }
+  return -1;
 }
 
 // It names the new id in the tombstone, waits until the brokers report their replicas under that id, and adopts them.
@@ -100,6 +166,8 @@ class Undeletion {
  public:
   Undeletion(Environment* env, ClusterZnodes* znodes, DeletedTopic topic, bool partial)
       : env_(*env), znodes_(*znodes), topic_(std::move(topic)), kept_(*topic_.kept), partial_(partial) {}
+
+  const DeletedTopic& topic() const { return topic_; }
 
   absl::Status Run(const std::string& name) {
     if (!kept_.new_id.empty() && !name.empty() && name != kept_.new_name)
@@ -120,15 +188,18 @@ class Undeletion {
     reported.epoch_floor =
         static_cast<int32_t>(cluster::DecodeNumber(floor ? floor->data.value_or("") : "").value_or(0));
     auto multis = AdoptionOf(reported, cluster::EncodeConfig(cluster::ToStoredConfig(kept_.config)), resumes);
+    AddUndeletedEnds(topic_.id, reported, &multis.front());
     if (!lack_.empty())
       AddAcceptedLoss(LossOfPartialAdoption(reported, "`synod topic undelete --partial` ran although " + lack_),
                       &multis.back());
     for (auto& multi : multis) SYNOD_RETURN_IF_ERROR(znodes_.Commit(std::move(multi), "the topic " + kept_.new_name));
-    const JsonValue json = {{"topic", kept_.new_name}, {"id", kept_.new_id.ToString()}, {"undeleted", true}};
+    const JsonValue json = {
+        {"topic", kept_.new_name}, {"id", kept_.new_id.ToString()}, {"undeleted", true}, {"partial", !lack_.empty()}};
     const std::string text =
-        absl::StrCat("Undeleted ", topic_.topic, kept_.new_name == topic_.topic ? "" : " as " + kept_.new_name);
+        absl::StrCat("Undeleted ", topic_.topic, kept_.new_name == topic_.topic ? "" : " as " + kept_.new_name,
+                     lack_.empty() ? "" : ", perhaps without some records");
     env_.io.out << (env_.settings.json ? JsonText(json) : env_.Shown(text)) << std::endl;
-    env_.Notice("the groups' offsets were deleted with the topic; restart its producers before they write to it");
+    env_.Notice("restart its producers before they write to it");
     return absl::OkStatus();
   }
 
@@ -158,34 +229,12 @@ class Undeletion {
         (kept_.new_id.empty() ? "choose another name with --as" : "delete it, and run this command again"));
   }
 
-  absl::StatusOr<QuarantinedTopic> ReadReports(const broker::TopicId& id, int32_t* readable) {
-    QuarantinedTopic topic{.name = kept_.new_name, .id = id, .partition_count = kept_.partitions};
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> brokers, BrokersBelow(cluster::kQuarantinePath));
-    for (const int32_t broker : brokers) {
-      SYNOD_ASSIGN_OR_RETURN(const auto node, znodes_.Get(cluster::QuarantineReportPath(broker::BrokerId(broker), id)));
-      if (node.has_value()) AddQuarantineReport(broker, node->data.value_or(""), &topic);
-    }
-    *readable = 0;
-    for (const auto& [index, replicas] : topic.partitions) {
-      for (const QuarantinedReplica& replica : replicas) *readable += replica.end_offset >= 0 ? 1 : 0;
-    }
-    return topic;
-  }
-
-  absl::StatusOr<std::vector<int32_t>> BrokersBelow(std::string_view path) {
-    SYNOD_ASSIGN_OR_RETURN(const auto nodes, znodes_.Children(path));
-    std::vector<int32_t> brokers;
-    for (const client::ListEntry& node : nodes) {
-      if (int32_t id = 0; absl::SimpleAtoi(node.name, &id)) brokers.push_back(id);
-    }
-    return brokers;
-  }
-
   // Waits for all replicas, until --timeout has passed without another.
   absl::StatusOr<QuarantinedTopic> AwaitReports(const broker::TopicId& id) {
     absl::Duration deadline;
-    for (int32_t most = -1, readable = 0;; absl::SleepFor(kUndeletePoll)) {
-      SYNOD_ASSIGN_OR_RETURN(QuarantinedTopic topic, ReadReports(id, &readable));
+    for (int32_t most = -1;; absl::SleepFor(kUndeletePoll)) {
+      QuarantinedTopic topic{.name = kept_.new_name, .id = id, .partition_count = kept_.partitions};
+      SYNOD_ASSIGN_OR_RETURN(const int32_t readable, ReadKeptReplicas(znodes_, cluster::kQuarantinePath, id, &topic));
       if (readable >= std::max(kept_.replicas, 1) && topic.MissingPartitions() == 0) return topic;
       if (readable > most) deadline = client::MonotonicNow() + env_.settings.timeout;
       most = std::max(most, readable);
@@ -193,7 +242,8 @@ class Undeletion {
       if (client::MonotonicNow() < deadline) continue;
       if (readable == 0)
         return absl::FailedPreconditionError("no broker reports a replica of " + topic_.topic +
-                                             ": they are stopped, or have given them up for lack of space");
+                                             ": they are stopped, have lost their disks, or have erased it for lack of "
+                                             "space; `synod topic restore` reads a backup");
       const std::string lack = absl::StrCat(
           "the brokers report ", readable, " of the ", kept_.replicas, " replicas of ", topic_.topic,
           topic.MissingPartitions() == 0 ? ""
@@ -209,8 +259,8 @@ class Undeletion {
 
   // Keeps the replication factor. These count as older than any log, so they copy the leader's.
   absl::Status AddEmptyReplicas(QuarantinedTopic* topic) {
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> running, BrokersBelow(cluster::kBrokerIdsPath));
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> known, BrokersBelow(cluster::kKnownBrokersPath));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> running, BrokersBelow(znodes_, cluster::kBrokerIdsPath));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<int32_t> known, BrokersBelow(znodes_, cluster::kKnownBrokersPath));
     for (auto& [index, replicas] : topic->partitions) {
       for (const std::vector<int32_t>* brokers : {&running, &known}) {
         for (size_t i = 0; i < brokers->size() && std::ssize(replicas) < kept_.replicas / kept_.partitions; ++i) {
@@ -233,15 +283,35 @@ class Undeletion {
   std::string lack_;  // what --partial has accepted
 };
 
-absl::Status Undelete(Environment& env, ClusterZnodes& znodes, const UndeleteOptions& o) {
+// `brokers` is null without --groups.
+absl::Status Undelete(Environment& env, ClusterZnodes& znodes, BrokerConnections* brokers, const UndeleteOptions& o) {
   if (o.name.empty()) return ListDeletedTopics(env, znodes);
+  if (brokers != nullptr) {
+    SYNOD_RETURN_IF_ERROR(znodes.CheckClusterId(brokers->metadata().cluster_id));
+    // A repeated command only sets the offsets, even if another deleted topic had the same name.
+    SYNOD_ASSIGN_OR_RETURN(const auto undeleted, ReadDeletedTopics(znodes, o.name, o.id, UndeleteStage::kUndeleted));
+    for (const DeletedTopic& topic : undeleted) {
+      if (topic.kept->new_name == (o.as.empty() ? o.name : o.as))
+        return RestoreKeptOffsets(env, znodes, *brokers, topic.id, topic);
+    }
+  }
   SYNOD_ASSIGN_OR_RETURN(std::vector<DeletedTopic> topics, ReadDeletedTopics(znodes, o.name, o.id));
-  if (topics.empty())
+  if (topics.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(topics, ReadDeletedTopics(znodes, o.name, o.id, UndeleteStage::kUndeleted));
     return absl::NotFoundError(
         "the brokers keep no deleted topic " + o.name + (o.id.empty() ? "" : " with ID " + o.id) +
-        "; `synod topic undelete` lists those that they keep, and `synod topic restore` reads a backup");
+        (topics.empty()
+             ? "; `synod topic undelete` lists those that they keep, and `synod topic restore` reads a backup"
+             : ", because it was undeleted; to set its groups' offsets, add --groups --as " +
+                   topics.back().kept->new_name));
+  }
   if (topics.size() > 1) return absl::FailedPreconditionError(SeveralDeletedTopics(topics));
-  return Undeletion(&env, &znodes, std::move(topics.front()), o.partial).Run(o.as);
+  Undeletion undeletion(&env, &znodes, std::move(topics.front()), o.partial);
+  SYNOD_RETURN_IF_ERROR(undeletion.Run(o.as));
+  const DeletedTopic& topic = undeletion.topic();
+  if (brokers != nullptr) return RestoreKeptOffsets(env, znodes, *brokers, topic.id, topic);
+  env.Notice("the groups have no offsets for it; to set them, run the command again with --groups");
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -256,12 +326,16 @@ void AddUndeleteVerb(CLI::App& topic, Environment& env, Run& run) {
   verb->add_option("--id", o->id, "Topic ID, if several deleted topics had this name")->needs(name);
   verb->add_flag("--partial", o->partial, "Proceed even if some replicas are missing; records can be lost")
       ->needs(name);
+  verb->add_flag("--groups", o->groups, "Also bring back the groups' offsets, except those that were committed since")
+      ->needs(name);
   verb->callback([o, &env, &run] {
     run = [o, &env] {
       client::BlockingClient* const client = o->name.empty() ? env.Reader() : env.Session();
       if (client == nullptr) return kExitUsage;
       ClusterZnodes znodes(client);
-      const absl::Status status = Undelete(env, znodes, *o);
+      const BrokerAccess access = o->groups ? ConnectToBrokers(env) : BrokerAccess();
+      if (access.code != kExitOk) return access.code;
+      const absl::Status status = Undelete(env, znodes, access.brokers.get(), *o);
       return status.ok() ? kExitOk : env.Fail(status);
     };
   });
@@ -291,12 +365,19 @@ int PurgeDeletedTopic(Environment& env, const std::string& name, const std::stri
   return kExitOk;
 }
 
-int64_t KeptUntilMs(Environment& env, const broker::TopicId& id) {
-  client::BlockingClient* const client = env.Reader();
-  if (client == nullptr) return 0;
-  const auto node = client->Get(cluster::TombstonePath(id), client::ReadStrength::kLinearizable);
+void TellHowToUndelete(Environment& env, BrokerConnections& brokers, const std::string& name,
+                       const kafka::Topic& topic) {
+  client::BlockingClient* const client = env.settings.json ? nullptr : env.Reader();
+  if (client == nullptr) return;
+  const auto node = client->Get(cluster::TombstonePath(IdOfTopic(topic)), client::ReadStrength::kLinearizable);
   const auto tombstone = cluster::DecodeTombstone(node.ok() ? node->data.value_or("") : "");
-  return tombstone.ok() && tombstone->kept.has_value() ? tombstone->kept->until_ms : 0;
+  if (!tombstone.ok() || !tombstone->kept.has_value()) return;
+  if (const int32_t id = BrokerThatErasesEarly(brokers, topic); id >= 0)
+    return env.Notice(absl::StrCat("broker ", id,
+                                   " is short of disk space and erases deleted topics at once; `synod "
+                                   "topic undelete` shows what is left"));
+  env.Notice(absl::StrCat("`synod topic undelete ", name, "` brings it back until ",
+                          WallTime(tombstone->kept->until_ms), ", unless a disk fails or runs short of space"));
 }
 
 }  // namespace synod::cli

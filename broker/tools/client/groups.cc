@@ -89,9 +89,11 @@ absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection&
 }
 
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
-                                              const Offsets& offsets, const OffsetMetadata& metadata) {
+                                              const Offsets& offsets, const OffsetMetadata& metadata,
+                                              int32_t generation) {
   broker::protocol::OffsetCommitRequest request;
   request.group_id = group;
+  request.generation_id_or_member_epoch = generation;
   PartitionErrors errors;
   for (const auto& [partition, offset] : offsets) {
     if (request.topics.empty() || request.topics.back().name != partition.topic)

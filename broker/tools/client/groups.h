@@ -73,7 +73,8 @@ absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection&
 
 // Commits in the name of a group that has no members.
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
-                                              const Offsets& offsets, const OffsetMetadata& metadata = {});
+                                              const Offsets& offsets, const OffsetMetadata& metadata = {},
+                                              int32_t generation = -1);
 absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group);
 
 }  // namespace synod::kafka

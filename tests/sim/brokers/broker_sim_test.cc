@@ -49,6 +49,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "descriptor shortages",
                                  "replicas quarantined",
                                  "replicas undeleted",
+                                 "offsets kept",
                                  "restores",
                                  "ACL changes",
                                  "fetches allowed by ACLs",

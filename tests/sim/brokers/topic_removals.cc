@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/offset_path.h"
@@ -89,7 +90,14 @@ void TopicRemovals::DeleteAndRelabel() {
     CommitAsOperator(
         writes, [&] { return parts_.below->Get(write.path) && parts_.below->Get(write.path)->data == write.data; });
   };
+  const std::string offset_path = GroupOffsetPath("readers", {kRemovedTopic, 0});
+  const auto committed = parts_.below->Get(offset_path);
   store({cluster::Write::DeleteTree(path)});
+  if (random_.OneIn(2)) {  // perhaps the group's coordinator, while it moves the offsets
+    SimBroker& crashed = *brokers_[1 + random_.Below(brokers_.size() - 1)];
+    crashed.Crash(CrashKind::kAny);
+    crashed.Start();
+  }
   loop_.StepUntil(absl::Seconds(1), nullptr);
   tombstone.kept->new_id = broker::TopicId{{1}};
   tombstone.kept->new_name = "undeleted";
@@ -108,6 +116,14 @@ void TopicRemovals::DeleteAndRelabel() {
       ++(*parts_.counts)["replicas undeleted"];
     }
   }
+  if (!committed.has_value()) return;
+  const auto moved = [&] { return !parts_.below->Get(offset_path).has_value(); };
+  if (!moved()) loop_.StepUntil(kRemovalTimeout, moved);
+  const auto node = parts_.below->Get(cluster::KeptGroupOffsetsPath(topic.id, "readers"));
+  auto offsets = cluster::DecodeKeptOffsets(node.has_value() ? node->data : "");
+  if (!offsets.ok() || absl::StrCat((*offsets)[0].offset) != committed->data)
+    return loop_.Fail("the offsets of a deleted topic were not kept (B35)");
+  ++(*parts_.counts)["offsets kept"];
 }
 
 }  // namespace synod::sim

@@ -28,7 +28,7 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
   EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
   EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data,
             R"({"version":1,"enabled":["consumer.groups","eligible.replicas","log.dirs","purged.offset","topic.links",)"
-            R"("topic.undelete","transactions"]})");
+            R"("topic.undelete","transactions","undelete.groups"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 
