@@ -53,7 +53,8 @@ class ManyTopics:
             for topic in answer["topics"]:
                 by_leader[topic["partitions"][0]["leader_id"]].append(topic["name"])
             ends = (self.brokers[leader].ask("ListOffsets", 5, replica_id=-1, topics=[
-                {"name": name, "partitions": [{"partition_index": 0, "timestamp": -1}]} for name in names]) for leader, names in by_leader.items())
+                {"name": name, "partitions": [{"partition_index": 0, "timestamp": -1}]} for name in names])
+                for leader, names in by_leader.items())
             return None if any(map(WIRE.errors, ends)) else by_leader
         self.by_leader = SITES.wait(look, "the topics have leaders")
 

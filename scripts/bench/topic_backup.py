@@ -1,4 +1,4 @@
-"""Compares a topic backup with a consumer and a restore with a producer, and times both with a slow bucket. See docs/internals/benchmarks.md."""
+"""Times topic backups and restores, beside a consumer and a producer, and with a slow bucket. See docs/internals/benchmarks.md."""
 import argparse
 import base64
 import contextlib
@@ -45,6 +45,7 @@ def rates(options: argparse.Namespace, site: Any) -> None:
     key_file.touch(0o600)
     key_file.write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
     variants: list[tuple[str, str | None, list[object]]] = [("", None, []), (", encrypted", None, ["--key-file", key_file])]
+    records = options.megabytes * BLOCKS_PER_MB * BLOCK_RECORDS
     if options.baseline:
         variants.append((", baseline", options.baseline, []))
     for _ in range(options.rounds):
@@ -56,7 +57,7 @@ def rates(options: argparse.Namespace, site: Any) -> None:
             produce(site, "bulk", options.megabytes)
             results["producer"].append((time.monotonic() - began, 0))
             results["consumer"].append(timed("kcat", "-Cq", "-b", site.bootstrap(), "-t", "bulk", "-X", "fetch.wait.max.ms=10",
-                                             "-X", "queued.min.messages=1000000", "-c", options.megabytes * BLOCKS_PER_MB * BLOCK_RECORDS))
+                                             "-X", "queued.min.messages=1000000", "-c", records))
             results[f"backup{variant}"].append(timed(*synod(site, "topic", "backup", store, "--topics", "bulk", *key, program=program)))
             site.synod("topic", "delete", "bulk")
             results[f"restore{variant}"].append(timed(*synod(site, "topic", "restore", store, "--execute", *key, program=program)))
@@ -65,9 +66,10 @@ def rates(options: argparse.Namespace, site: Any) -> None:
     rate = {name: options.megabytes / statistics.median(seconds for seconds, _ in rounds) for name, rounds in results.items()}
     for name, rounds in sorted(results.items()):
         baseline = f"{name.split(',')[0]}, baseline"
+        peak = max(memory for _, memory in rounds)
         print(f"{name}: {rate[name]:.0f} MB/s"
               + (f", {100 * rate[name] / rate[baseline]:.0f} % of the baseline" if baseline in rate and name != baseline else "")
-              + (f", {max(memory for _, memory in rounds):.0f} MB of memory at most" if name.startswith(("backup", "restore")) else ""), flush=True)
+              + (f", {peak:.0f} MB of memory at most" if name.startswith(("backup", "restore")) else ""), flush=True)
 
 
 def count(bucket: Any, folder: str) -> int:
@@ -115,7 +117,8 @@ def restore(options: argparse.Namespace, site: Any) -> None:
         for name, words in (("verify", ["backup", *store, "--verify"]), ("restore", ["restore", *store, "--execute"])):
             bucket.requests.clear()
             seconds, memory = timed(*synod(site, "topic", *words))
-            print(f"{name}: {seconds:.1f} s for {bucket.requests.total()} requests of {options.delay} ms, {memory:.0f} MB of memory at most", flush=True)
+            print(f"{name}: {seconds:.1f} s for {bucket.requests.total()} requests of {options.delay} ms, "
+                  f"{memory:.0f} MB of memory at most", flush=True)
     topics.find_leaders()
     topics.produce()  # checks that all records are back
     topics.delete()
