@@ -374,7 +374,7 @@ void TellHowToUndelete(Environment& env, BrokerConnections& brokers, const std::
   if (!tombstone.ok() || !tombstone->kept.has_value()) return;
   if (const int32_t id = BrokerThatErasesEarly(brokers, topic); id >= 0)
     return env.Notice(absl::StrCat("broker ", id,
-                                   " is short of disk space and erases deleted topics at once; `synod "
+                                   " is short of disk space and erases deleted topics early; `synod "
                                    "topic undelete` shows what is left"));
   env.Notice(absl::StrCat("`synod topic undelete ", name, "` brings it back until ",
                           WallTime(tombstone->kept->until_ms), ", unless a disk fails or runs short of space"));
