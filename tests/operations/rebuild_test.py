@@ -214,10 +214,12 @@ def lose_and_rebuild(site):
     equal(access_of(site.fleet), access, "users and ACLs")
     check("too-new" not in site.synod("topic", "list"), "a topic without records is left")
 
-    archiver = site.background("ensemble", f"{ENSEMBLE_SERVICE} --upload-every 500ms")
+    site.background("ensemble", f"{ENSEMBLE_SERVICE} --upload-every 500ms")
     site.wait_for_point(site.background("topics", TOPIC_SERVICE))
     site.wait_for_archive()
-    archiver.stop()
+    wait(lambda: [json.loads(line)["state"] for line in site.fleet.admin("--json backups list", code=None).splitlines()] == ["ok", "ok"],
+         "both backups are recorded")
+    site.fleet.admin("health")
     site.fleet.admin(f"topic backup {ENCRYPTED} --verify")
     check("Verified chain 2" in site.fleet.admin(f"backup --verify {ENCRYPTED}"), "the rebuilt ensemble's backup")
 
