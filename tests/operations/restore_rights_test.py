@@ -7,10 +7,16 @@ from tests.harness.hosts import DEADLINE_SECONDS, eventually, run
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.sasl_wire import PLAIN_MODULE, sasl_listener, sasl_port
-from tests.security.cli_support import write
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 RESOURCES = {"topics": ["--topic", "new"], "cluster": ["--cluster"], "groups": ["--group", "billing"]}
+
+
+def write(directory, name, text):
+    path = Path(directory, name)
+    path.touch(0o600)
+    path.write_text(text)
+    return path
 
 
 def documented_rights():
@@ -56,7 +62,8 @@ def test_p5_p11_each_documented_right_is_needed_and_together_they_suffice(site):
     rights = documented_rights()
     said = as_operator("--groups", "--execute", identity=())
     assert len(rights) == 5 and all(f"{operation} on the {resource}" in said for operation, resource in rights), said
-    assert all(part in said for part in ("these topics exist: hidden.one", "NoAuth", "/synod/restores", "/synod/linked_topics", "/synod/losses")), said
+    for part in ("these topics exist: hidden.one", "NoAuth", "/synod/restores", "/synod/linked_topics", "/synod/losses"):
+        assert part in said
 
     restore = ["--groups", "--skip-existing", "--execute"]
     for right in rights:

@@ -109,7 +109,8 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
 
 
 def losses_in(site, topic):
-    return [(each["partition"], each["from_offset"], each["end_offset"]) for loss in map(json.loads, site.synod("--json", "loss", "list").splitlines())
+    losses = map(json.loads, site.synod("--json", "loss", "list").splitlines())
+    return [(each["partition"], each["from_offset"], each["end_offset"]) for loss in losses
             for each in loss["partitions"] if each["topic"] == topic and each["end_offset"] is not None]
 
 
@@ -139,10 +140,12 @@ def test_p11_damage_costs_only_its_own_records_and_a_salvage_hides_aborted_ones(
     site.produce("whole", ["next"])
     assert site.synod("get", "/consumers/auditor/offsets/whole/0").strip() == "1"
     said = site.synod(*restore, "--salvage")
-    assert all(part in said for part in ("hit-0 lacks the offsets 2 to 3", "offsets 6 to 7", "transaction from offset 1 is aborted", "with 2 gaps")), said
+    for part in ("hit-0 lacks the offsets 2 to 3", "offsets 6 to 7", "transaction from offset 1 is aborted", "with 2 gaps"):
+        assert part in said
     assert losses_in(site, "hit") == [(0, 2, 4), (0, 6, 8)]
     site.produce("hit", ["next"])
-    assert {offset: record[1] for (_, offset), record in site.records("hit", "read_committed").items()} == {0: "first", 4: "committed", 8: "next"}
+    values = {offset: record[1] for (_, offset), record in site.records("hit", "read_committed").items()}
+    assert values == {0: "first", 4: "committed", 8: "next"}
     assert site.synod("get", "/consumers/auditor/offsets/hit/0").strip() == "1"
     site.synod(*backup)
     assert "Verified" in synod("topic", "backup", tmp_path, "--verify"), "a salvaged topic can be backed up"
@@ -228,7 +231,8 @@ def test_the_list_leads_to_a_deleted_topic_and_to_offsets_that_are_restored_alon
     assert "no offsets of these groups" in site.synod(*alone, "--group", "typo", code=1)
     site.synod(*alone, "--group", "far", "--execute")
     assert committed("far") == "2" and "NoNode" in committed("near")
-    with subprocess.Popen([BIN / "synod", "--servers", site.hosts(), "consume", "twice", "--group", "far"], stdout=subprocess.DEVNULL) as member:
+    consume = [BIN / "synod", "--servers", site.hosts(), "consume", "twice", "--group", "far"]
+    with subprocess.Popen(consume, stdout=subprocess.DEVNULL) as member:
         try:
             wait(lambda: "these groups have members: far" in site.synod(*alone, code=None), "the group has a member")
             assert "have members: far" in site.synod(*restore, "twice", "--as", "other-name", "--groups", *old, "--execute", code=1)

@@ -1,6 +1,7 @@
 #include "broker/tools/backup/restore.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <optional>
 #include <span>
@@ -15,23 +16,53 @@
 namespace synod::topic_backup {
 namespace {
 
+using broker::BatchHeader;
+
 // A new leader takes nothing until its log is replicated, and says so only then.
 constexpr int kIdleAppendsMax = 10;
 // Tiny chunks are sent at least this often, so that an interruption loses only seconds of reading.
 constexpr size_t kChunksPerSend = 4096;
 
-// Removes from `*batches` those that a log ending at `end` has. Returns as many of the rest as one append may have.
-std::string_view NextBatches(std::string_view* batches, int64_t end) {
-  while (!batches->empty() && broker::BatchHeader::Decode(*batches).next_offset() <= end)
-    batches->remove_prefix(broker::BatchHeader::Decode(*batches).size_bytes());
-  size_t bytes = 0;
-  for (int markers = 0; bytes < batches->size() && markers < broker::cluster::kMarkersPerAppend;) {
-    const broker::BatchHeader batch = broker::BatchHeader::Decode(batches->substr(bytes));
-    markers += batch.control() ? 1 : 0;
-    bytes += batch.size_bytes();
+// The batches that one partition has yet to get. It refers to them, and copies only short runs, to join them.
+class UnsentBatches {
+ public:
+  void Add(std::string_view batch) {
+    if (runs_.empty() || runs_.back().data() + runs_.back().size() != batch.data()) return runs_.push_back(batch);
+    runs_.back() = {runs_.back().data(), runs_.back().size() + batch.size()};
   }
-  return batches->substr(0, bytes);
-}
+
+  // The next append to a log that ends at `end`, of at most `room` bytes unless it is to have a batch `at_least`.
+  std::string_view Next(int64_t end, size_t room, bool at_least) {
+    constexpr size_t kLongRunBytes = 256 << 10;
+    for (; first_ < runs_.size(); ++first_) {
+      std::string_view& run = runs_[first_];
+      while (!run.empty() && BatchHeader::Decode(run).next_offset() <= end)
+        run.remove_prefix(BatchHeader::Decode(run).size_bytes());
+      if (!run.empty()) break;
+    }
+    std::string().swap(joined_);
+    int markers = 0;
+    for (size_t i = first_; i < runs_.size(); ++i) {
+      const std::string_view run = runs_[i];
+      size_t bytes = 0;
+      while (bytes < run.size() && markers < broker::cluster::kMarkersPerAppend) {
+        const BatchHeader batch = BatchHeader::Decode(run.substr(bytes));
+        if (!std::exchange(at_least, false) && joined_.size() + bytes + batch.size_bytes() > room) break;
+        markers += batch.control() ? 1 : 0;
+        bytes += batch.size_bytes();
+      }
+      if (i == first_ && (bytes >= kLongRunBytes || i + 1 == runs_.size())) return run.substr(0, bytes);
+      joined_.append(run.substr(0, bytes));
+      if (bytes < run.size()) break;
+    }
+    return joined_;
+  }
+
+ private:
+  std::vector<std::string_view> runs_;
+  size_t first_ = 0;  // the log has those before it
+  std::string joined_;
+};
 
 // Collects the batches of many chunks, also of several topics, and sends them together.
 class Restorer {
@@ -50,15 +81,14 @@ class Restorer {
       if (topic.complete) SYNOD_RETURN_IF_ERROR(done(topic.copy->bytes));
     }
     ChunkReader reader(store_, std::bind_front(&Restorer::NextName, this), std::bind_front(&Restorer::Needs, this));
-    for (size_t count = 1; const std::optional<ChunkReader::Chunk> chunk = reader.Take(); ++count) {
-      SYNOD_RETURN_IF_ERROR(TakeChunk(*chunk));
-      if (count % kChunksPerSend == 0) SYNOD_RETURN_IF_ERROR(Send());
+    while (std::optional<ChunkReader::Chunk> chunk = reader.Take()) {
+      SYNOD_RETURN_IF_ERROR(TakeChunk(&*chunk));
+      if (held_.size() >= kChunksPerSend || held_bytes_ >= options_.request_bytes / 2) SYNOD_RETURN_IF_ERROR(Send());
       SYNOD_RETURN_IF_ERROR(done(chunk->BatchBytes()));
     }
     for (size_t t = 0; t < topics_.size(); ++t) {
       for (int32_t i = 0; salvages() && i < std::ssize(topics_[t].logs); ++i) {
-        if (LogAt({t, i}).damages < topics_[t].damages.size())
-          SYNOD_RETURN_IF_ERROR(CrossGap({t, i}, topics_[t].copy->partitions[i].end));
+        if (LogAt({t, i}).damages < topics_[t].damages.size()) CrossGap({t, i}, topics_[t].copy->partitions[i].end);
       }
     }
     SYNOD_RETURN_IF_ERROR(Send());
@@ -132,83 +162,79 @@ class Restorer {
     return salvages() || (!HasStopped(topic) && !std::ranges::all_of(chunk.pieces, is_there));
   }
 
-  absl::Status TakeChunk(const ChunkReader::Chunk& chunk) {
-    Topic& topic = topics_[chunk.topic];
+  absl::Status TakeChunk(ChunkReader::Chunk* chunk) {
+    Topic& topic = topics_[chunk->topic];
     if (HasStopped(topic)) return absl::OkStatus();
-    if (absl::IsDataLoss(chunk.status)) {
-      topic.damages.emplace_back(chunk.status.message());
+    if (absl::IsDataLoss(chunk->status)) {
+      topic.damages.emplace_back(chunk->status.message());
       return absl::OkStatus();
     }
-    SYNOD_RETURN_IF_ERROR(chunk.status);
-    std::string_view rest = chunk.bytes;
-    for (const Piece& piece : chunk.pieces) {
-      const Place place{chunk.topic, piece.partition};
+    SYNOD_RETURN_IF_ERROR(chunk->status);
+    std::string_view rest = Hold(std::move(chunk->bytes));
+    for (const Piece& piece : chunk->pieces) {
+      const Place place{chunk->topic, piece.partition};
       const std::string_view batches = rest.substr(0, piece.bytes);
       rest.remove_prefix(batches.size());
       if (piece.partition >= std::ssize(topic.logs) || piece.to > topic.copy->partitions[piece.partition].end ||
           (piece.from > LogAt(place).read && LogAt(place).damages == topic.damages.size())) {
-        topic.damages.push_back(absl::StrCat(store_->Where(chunk.name), " has offsets ", piece.from, " to ",
+        topic.damages.push_back(absl::StrCat(store_->Where(chunk->name), " has offsets ", piece.from, " to ",
                                              piece.to - 1, " of partition ", piece.partition,
                                              ", which do not continue it"));
         return absl::OkStatus();
       }
-      SYNOD_RETURN_IF_ERROR(CrossGap(place, piece.from));
-      SYNOD_RETURN_IF_ERROR(TakeBatches(place, batches));
+      CrossGap(place, piece.from);
+      TakeBatches(place, batches);
       LogAt(place).read = std::max(LogAt(place).read, piece.to);
       if (piece.to > StartAt(place)) LogAt(place).damages = topic.damages.size();
     }
     return absl::OkStatus();
   }
 
-  absl::Status TakeBatches(Place place, std::string_view batches) {
+  void TakeBatches(Place place, std::string_view batches) {
     Log& log = LogAt(place);
     while (!batches.empty()) {
-      const broker::BatchHeader header = broker::BatchHeader::Decode(batches);
+      const BatchHeader header = BatchHeader::Decode(batches);
       const std::string_view batch = batches.substr(0, header.size_bytes());
       batches.remove_prefix(batch.size());
-      if (header.next_offset() > log.read)
-        SYNOD_RETURN_IF_ERROR(Collect(place, salvages() ? log.salvage.Pass(batch) : batch));
+      if (header.next_offset() <= log.read) continue;
+      std::optional<std::string> replacement = salvages() ? log.salvage.Pass(batch) : std::nullopt;
+      unsent_[place].Add(replacement.has_value() ? Hold(*std::move(replacement)) : batch);
     }
-    return absl::OkStatus();
   }
 
-  absl::Status CrossGap(Place place, int64_t to) {
+  void CrossGap(Place place, int64_t to) {
     Log& log = LogAt(place);
-    if (log.read >= to) return absl::OkStatus();
+    if (log.read >= to) return;
     PartitionSalvage::Bridge bridge = log.salvage.Cross(log.read, to);
     // Any of those since the partition's last piece may have had its records.
     const auto suspects = std::span(topics_[place.first].damages).subspan(log.damages);
-    gaps_.push_back({place.first, place.second, std::exchange(log.read, to), to,
-                     suspects.size() == 1
-                         ? suspects[0]
-                         : absl::StrCat(suspects[0], "; later objects that cannot be read: ", suspects.size() - 1),
-                     std::move(bridge.aborted_from)});
-    for (const std::string& batch : bridge.batches) SYNOD_RETURN_IF_ERROR(Collect(place, batch));
-    return absl::OkStatus();
+    std::string cause = suspects.front();
+    if (suspects.size() > 1) absl::StrAppend(&cause, "; later objects that cannot be read: ", suspects.size() - 1);
+    gaps_.push_back(
+        {place.first, place.second, std::exchange(log.read, to), to, std::move(cause), std::move(bridge.aborted_from)});
+    for (std::string& batch : bridge.batches) unsent_[place].Add(Hold(std::move(batch)));
   }
 
-  absl::Status Collect(Place place, std::string_view batch) {
-    if (broker::BatchHeader::Decode(batch).next_offset() <= LogAt(place).end) return absl::OkStatus();
-    if (collected_bytes_ + batch.size() > options_.request_bytes) SYNOD_RETURN_IF_ERROR(Send());
-    collected_[place].append(batch);
-    collected_bytes_ += batch.size();
-    return absl::OkStatus();
+  // Until the next Send.
+  std::string_view Hold(std::string bytes) {
+    held_bytes_ += bytes.size();
+    return held_.emplace_back(std::move(bytes));
   }
 
   absl::Status Send() {
     if (!gaps_.empty()) SYNOD_RETURN_IF_ERROR(options_.salvage(std::exchange(gaps_, {})));
-    std::map<Place, std::string_view> unsent(collected_.begin(), collected_.end());
     for (int idle = 0; idle < kIdleAppendsMax; ++idle) {
       std::vector<Append> appends;
-      for (auto& [place, rest] : unsent) {
-        if (const std::string_view batches = NextBatches(&rest, LogAt(place).end); !batches.empty())
-          appends.push_back({place.second, StartAt(place), LogAt(place).end, batches, place.first});
+      size_t room = options_.request_bytes;
+      for (auto& [place, unsent] : unsent_) {
+        const std::string_view batches = unsent.Next(LogAt(place).end, room, /*at_least=*/appends.empty());
+        room -= std::min(room, batches.size());
+        if (!batches.empty()) appends.push_back({place.second, StartAt(place), LogAt(place).end, batches, place.first});
       }
       if (appends.empty()) {
-        // The partitions that go on keep their buffers, which saves many page faults.
-        std::erase_if(collected_, [](const auto& entry) { return entry.second.size() <= entry.second.capacity() / 4; });
-        for (auto& [place, batches] : collected_) batches.clear();
-        collected_bytes_ = 0;
+        unsent_.clear();
+        held_.clear();
+        held_bytes_ = 0;
         return absl::OkStatus();
       }
       SYNOD_ASSIGN_OR_RETURN(const std::vector<int64_t> ends, target_(appends));
@@ -228,8 +254,9 @@ class Restorer {
   std::vector<Topic> topics_;
   size_t next_topic_ = 0, next_span_ = 0;
   uint64_t next_chunk_ = 0;  // within the span
-  std::map<Place, std::string> collected_;
-  size_t collected_bytes_ = 0;
+  std::map<Place, UnsentBatches> unsent_;
+  std::deque<std::string> held_;  // what those refer to
+  size_t held_bytes_ = 0;
   std::vector<SalvageGap> gaps_;  // not reported yet
 };
 
@@ -261,7 +288,7 @@ absl::StatusOr<std::vector<absl::Status>> VerifyAll(ObjectStore* store, const st
     }
     return answer;
   };
-  return RestoreAll(store, copies, count, done, {.request_bytes = 256 << 10});
+  return RestoreAll(store, copies, count, done);
 }
 
 absl::Status Restore(ObjectStore* store, const TopicCopy& copy, Target target, ChunkDone done,

@@ -37,7 +37,7 @@ struct SalvageGap {
 
 struct RestoreOptions {
   // The batches of one call of the target, unless one is larger.
-  size_t request_bytes = 8 << 20;
+  size_t request_bytes = 9 << 20;  // half of a full chunk
   // If set, a topic goes on after a damaged chunk. It is told each gap before any log passes it, and again by a
   // repeated salvage. An error ends the work.
   std::function<absl::Status(const std::vector<SalvageGap>&)> salvage = nullptr;

@@ -1,7 +1,5 @@
 #include "broker/tools/backup/salvage.h"
 
-#include <optional>
-
 #include "broker/model/transaction_marker.h"
 
 namespace synod::topic_backup {
@@ -17,14 +15,14 @@ std::string AbortMarkerAt(int64_t offset, broker::TransactionMarker marker, cons
 
 }  // namespace
 
-std::string_view PartitionSalvage::Pass(std::string_view batch) {
+std::optional<std::string> PartitionSalvage::Pass(std::string_view batch) {
   last_ = broker::BatchHeader::Decode(batch);
   if (last_.transactional() && !last_.control()) open_.try_emplace(last_.producer_id, last_);
   const std::optional<broker::TransactionMarker> marker = broker::DecodeMarker(batch);
-  if (!marker.has_value()) return batch;
+  if (!marker.has_value()) return std::nullopt;
   open_.erase(marker->producer_id);
-  if (doomed_.erase(marker->producer_id) == 0) return batch;
-  return rewritten_ = AbortMarkerAt(last_.base_offset, *marker, last_);
+  if (doomed_.erase(marker->producer_id) == 0) return std::nullopt;
+  return AbortMarkerAt(last_.base_offset, *marker, last_);
 }
 
 PartitionSalvage::Bridge PartitionSalvage::Cross(int64_t from, int64_t to) {

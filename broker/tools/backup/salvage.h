@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -17,8 +18,8 @@ namespace synod::topic_backup {
 // The same batches and gaps give the same output, so a salvage can be interrupted and repeated.
 class PartitionSalvage {
  public:
-  // Returns what to restore in place of `batch`. That lasts until the next call.
-  std::string_view Pass(std::string_view batch);
+  // Returns what to restore in place of `batch`, if that differs.
+  std::optional<std::string> Pass(std::string_view batch);
 
   struct Bridge {
     std::vector<std::string> batches;   // the last one ends where the gap does
@@ -31,7 +32,6 @@ class PartitionSalvage {
   std::map<int64_t, broker::BatchHeader> open_;  // the first batch of each open transaction, by producer
   std::set<int64_t> doomed_;  // producers for whose marker a gap had no room: their next one becomes an abort
   broker::BatchHeader last_{.leader_epoch = 0};
-  std::string rewritten_;
 };
 
 }  // namespace synod::topic_backup

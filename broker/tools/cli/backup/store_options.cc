@@ -1,5 +1,7 @@
 #include "broker/tools/cli/backup/store_options.h"
 
+#include <malloc.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
@@ -40,6 +42,10 @@ absl::StatusOr<std::vector<topic_backup::PointName>> StoreOptions::Points(stores
 }
 
 int StoreOptions::Run(Environment& env, const std::function<int(stores::ObjectStore*, Interrupts&)>& action) const {
+#ifdef M_ARENA_MAX
+  // With an arena for each of the store's threads, glibc would keep a freed chunk in each.
+  mallopt(M_ARENA_MAX, 1);
+#endif
   Interrupts interrupts;
   const auto store = Open(env, interrupts);
   return store.ok() ? action(store->get(), interrupts) : env.UsageError(std::string(store.status().message()));

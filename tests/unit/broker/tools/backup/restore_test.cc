@@ -187,7 +187,7 @@ TEST(RestoreAll, LargeChunksAreReadAheadWithinTheLimitAndNotAgainAfterAnInterrup
   for (int i = 0; i < 8; ++i) topic.Record(0, std::string(8 * kMiB, static_cast<char>('a' + i))).Cut();
   FakeLeaders leaders{.failing_call = 1};
   ASSERT_FALSE(leaders.Restore(&store, {&topic.copy}).ok());
-  EXPECT_LE(store.WholeBytes(), 17 * kMiB + ChunkReader::kReadAheadBytes) << "one is sent when the second has come";
+  EXPECT_LE(store.WholeBytes(), 9 * kMiB + ChunkReader::kReadAheadBytes);
   leaders.failing_call = leaders.calls + 8;
   ASSERT_FALSE(leaders.Restore(&store, {&topic.copy}).ok());
   const size_t before = store.WholeBytes();
