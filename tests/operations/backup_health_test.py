@@ -154,7 +154,8 @@ def test_a_record_of_topics_is_protected_like_the_brokers_znodes(cluster):
     assert (row["kind"], row["chroot"], row["store"][0]) == ("topics", "/kafka", "/")
     make_old(cluster, row)
     assert "\x1b" not in warning(cluster.synod, "The backup of the topics under /kafka")
-    assert r'top\"ics\\x1b[2J' in wait(lambda: overdue(cluster.servers[0]), "the metric shows it")[0]
+    (sample,) = wait(lambda: overdue(cluster.servers[0]), "the metric shows it")
+    assert r'/top\"ics' in sample and sample.isprintable()
 
     path = f"{ROOT}/{row['id']}"
     for words in (("set", path, "x"), ("delete", path), ("rm", "-R", ROOT), ("multi", f"delete {path}"), ("create", f"{path}/child"),

@@ -198,7 +198,7 @@ void RecordedBackupNames(const Measured& measured, PrometheusText* out) {
   if (!measured.status.ready) return;
   const auto add = [&](auto value) {
     for (const auto& [name, subject, record] : measured.recorded.backups)
-      out->Add(value(record), {{"id", Printable(name)}, {"kind", subject.kind()}, {"store", record.store}});
+      out->Add(value(record), {{"id", name}, {"kind", subject.kind()}, {"store", record.store}});
   };
   out->Gauge("synod_continuous_backup_timestamp_seconds", "Time up to which the store has everything; 0 if none");
   add([](const Record& record) { return static_cast<double>(record.stored_ms == 0 ? 0 : record.SinceMs()) / 1000; });
