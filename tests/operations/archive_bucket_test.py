@@ -112,6 +112,31 @@ def test_an_archiver_outlasts_an_emptied_bucket_and_a_recovery(site, server, buc
         assert old["ensemble_id"] != new["ensemble_id"] and archiver.process.poll() is None
 
 
+def test_an_archiver_outlasts_a_full_bucket_and_a_later_refusal_and_damage_leaves_a_way_on(site, server, bucket, store):
+    with Background(site, *store, *FOLLOW) as archiver:
+        for status, code in ((507, "StorageFull"), (403, "AccessDenied"), (403, "QuotaExceeded")):
+            bucket.refuse = refusing("PUT", status, code)
+            eventually(lambda code=code: code in archiver.output(), f"{code} is reported", DEADLINE)
+            bucket.refuse = None
+            assert len(archived(site, *store)) == 1 and archiver.process.poll() is None
+    server.lose_disk()
+    logs = sorted(key for key in list(bucket.objects) if ".log/" in key)
+
+    def restore(directory, *words, code=0):
+        return run("synod-coordinator", "--restore", f"{site.path}/{directory}", "--dry-run", *words, server.config, code=code)
+
+    last = bucket.objects[logs[-1]]
+    bucket.objects[logs[-1]] = last[:-1] + bytes([last[-1] ^ 1])
+    advice = run("synod", "backup", *store, "--download", f"{site.path}/flipped", code=1).stderr.split()[-2:]
+    assert advice[0] == "--to-zxid" and " ".join(advice) in restore("flipped", code=1).stderr
+    assert f"state: zxid {advice[1]} " in restore("flipped", *advice).stdout
+
+    bucket.objects[logs[-2]] = bucket.objects[logs[-2]][:-1]
+    for words in ((*store, "--download"), ("--verify",)):
+        assert "download-errors" in run("synod", "backup", *words, f"{site.path}/cut", code=1).stderr.splitlines()[-1]
+    assert "the download was incomplete" in restore("cut").stdout
+
+
 def test_p7_another_history_is_refused_until_it_takes_over(site, server, bucket, store):
     other, download = site.coordinator(2), Path(site.path, "download")
     other.configure([other]).start().wait_ready()

@@ -114,7 +114,7 @@ absl::Status Archiver::UploadIfDue() {
   const absl::Status status = target_.Upload(seen_ms_);
   if (const absl::Status pruning = target_.TakePruningError(); !pruning.ok() && !interrupts_.interrupted())
     env_.Fail(pruning);
-  if (absl::IsUnavailable(status) || absl::IsResourceExhausted(status)) {
+  if (MayPass(status)) {
     BackOff();
     Report({status.code(), absl::StrCat("cannot upload the archive, retrying: ", status.message())});
     if (!std::exchange(spool_full_, target_.spool_full()) && spool_full_)
@@ -134,6 +134,13 @@ absl::Status Archiver::UploadIfDue() {
   next_upload_ = client::MonotonicNow() + (next_chain_ ? absl::ZeroDuration() : options_.upload_every);
   NoteStored();
   return absl::OkStatus();
+}
+
+// A bucket that denies access from the start is misconfigured. Later, the cause can be a quota, a clock or a new
+// policy.
+bool Archiver::MayPass(const absl::Status& problem) const {
+  if (absl::IsUnavailable(problem)) return true;
+  return target_.is_bucket() && (absl::IsResourceExhausted(problem) || (IsRejection(problem) && stored_ms_ != 0));
 }
 
 void Archiver::BackOff() {
@@ -226,9 +233,9 @@ absl::Status Archiver::FindServer() {
 
 absl::Status Archiver::StartChain() {
   const absl::Status prepared = target_.PrepareChain();
-  if (absl::IsUnavailable(prepared)) {
+  if (MayPass(prepared)) {
     BackOff();
-    Report(absl::UnavailableError(absl::StrCat("cannot read the bucket, retrying: ", prepared.message())));
+    Report({prepared.code(), absl::StrCat("cannot read the bucket, retrying: ", prepared.message())});
     return absl::OkStatus();
   }
   SYNOD_RETURN_IF_ERROR(prepared);

@@ -13,7 +13,7 @@
 
 namespace synod::cli {
 
-// One thread. Problems of the servers, and a bucket that is unavailable or full, are reported and outlasted.
+// One thread. Problems of the servers, and those of a bucket that may pass, are reported and outlasted.
 class Archiver {
  public:
   struct Options {
@@ -41,6 +41,7 @@ class Archiver {
   absl::StatusOr<v1::ReadLogReply> Read(const std::string& server, bool confirm);
   void EndChain(std::string_view why, EnsembleId next_ensemble);
   bool ChainIsMisdated();
+  bool MayPass(const absl::Status& problem) const;
   void BackOff();
   void NoteStored();
   // Prints the problem unless it is the one printed last. With `record`, it is also a failure of the backup.

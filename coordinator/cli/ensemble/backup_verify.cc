@@ -71,7 +71,10 @@ absl::Status VerifyDirectory(Environment& env, const std::string& directory, con
                          backup::VerifyArchive(&fs, directory, VerifyProgress(env, directory, &interrupts, &bar)));
   bar.reset();
   for (const backup::ChainSummary& chain : chains) PrintChain(env, chain);
-  return CheckNewestStateIsReached(env, &fs, directory, files, chains);
+  SYNOD_RETURN_IF_ERROR(CheckNewestStateIsReached(env, &fs, directory, files, chains));
+  if (!fs.Exists(absl::StrCat(directory, "/", stores::kDownloadErrorsFile))) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("the bucket had missing or damaged objects, so only the range above can be ",
+                                          "restored; --download lists them in the file ", stores::kDownloadErrorsFile));
 }
 
 absl::Status VerifyFile(Environment& env, const std::string& path, const Interrupts& interrupts) {

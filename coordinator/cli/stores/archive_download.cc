@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/stores/request_queue.h"
@@ -95,7 +96,7 @@ class ArchiveDownload {
     if (present.empty()) return fs_->CreateDirectories(staging_);
     // An archiver has the file "lock".
     if (!fs_->IsDirectory(staging_) || fs_->Exists(directory_ + "/lock"))
-      return absl::FailedPreconditionError(directory_ + " is not empty; choose another directory");
+      return absl::FailedPreconditionError(directory_ + " is not empty; remove it, or choose another directory");
     std::vector<std::string> archives = {directory_};
     for (const std::string& name : present) {
       if (name.starts_with("lineage-")) archives.push_back(absl::StrCat(directory_, "/", name));
@@ -185,7 +186,16 @@ class ArchiveDownload {
     return size;
   }
 
+  absl::Status RecordDamage() {
+    const std::string path = absl::StrCat(directory_, "/", kDownloadErrorsFile);
+    if (result_.damage.empty()) return fs_->Exists(path) ? fs_->Remove(path) : absl::OkStatus();
+    SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(fs_, path));
+    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, absl::StrJoin(result_.damage, "\n") + "\n"));
+    return created->Commit();
+  }
+
   absl::StatusOr<DownloadedArchive> Finish(const StoredOwner& owner) {
+    SYNOD_RETURN_IF_ERROR(RecordDamage());
     std::optional<EnsembleId> current;
     if (!lineages_.empty()) current = lineages_.rbegin()->second;
     for (const auto& [chain, lineage] : lineages_) {

@@ -11,6 +11,9 @@
 
 namespace synod::stores {
 
+// The file in which a download leaves its `damage`, for --verify and --restore.
+inline constexpr char kDownloadErrorsFile[] = "download-errors";
+
 // The subdirectory of an archive for the chains of a lineage that another has taken over from.
 std::string LineageDirectory(const std::string& directory, EnsembleId lineage);
 

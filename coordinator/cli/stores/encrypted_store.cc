@@ -125,8 +125,9 @@ class EncryptedStore final : public ObjectStore {
 
   absl::StatusOr<std::string> Get(const std::string& name, size_t tail) override {
     SYNOD_RETURN_IF_ERROR(CheckForReading());
-    SYNOD_ASSIGN_OR_RETURN(std::string bytes,
-                           store_->Get(kEncryptedFolder + name, tail == 0 ? 0 : EncryptedTailBytes(tail)));
+    absl::StatusOr<std::string> stored = store_->Get(kEncryptedFolder + name, tail == 0 ? 0 : EncryptedTailBytes(tail));
+    if (absl::IsNotFound(stored.status())) InspectBeforeNextWrite();
+    SYNOD_ASSIGN_OR_RETURN(std::string bytes, std::move(stored));
     SYNOD_ASSIGN_OR_RETURN(const std::string id, Located(name, KeyIdOfObject(bytes)));
     SYNOD_ASSIGN_OR_RETURN(const ObjectKey key, KeyForReading(name, id));
     return Located(name, DecryptObject(key, name, std::move(bytes), tail));
@@ -134,8 +135,14 @@ class EncryptedStore final : public ObjectStore {
 
   absl::Status ListAfter(const std::string& folder, const std::string& after, Visit visit) override {
     SYNOD_RETURN_IF_ERROR(CheckForReading());
-    return store_->ListAfter(kEncryptedFolder + folder, after.empty() ? "" : kEncryptedFolder + after,
-                             [&](const std::string& name) { return visit(name.substr(sizeof kEncryptedFolder - 1)); });
+    bool found = false;
+    SYNOD_RETURN_IF_ERROR(store_->ListAfter(kEncryptedFolder + folder, after.empty() ? "" : kEncryptedFolder + after,
+                                            [&](const std::string& name) {
+                                              found = true;
+                                              return visit(name.substr(sizeof kEncryptedFolder - 1));
+                                            }));
+    if (!found && after.empty()) InspectBeforeNextWrite();
+    return absl::OkStatus();
   }
 
   absl::Status Delete(const std::string& name) override {
@@ -208,6 +215,12 @@ class EncryptedStore final : public ObjectStore {
       if (stored != bytes) return NotEncrypted(name);
     }
     return contents;
+  }
+
+  // What is missing may have been deleted together with the markers and the StopObjects.
+  void InspectBeforeNextWrite() {
+    const std::lock_guard lock(mutex_);
+    may_write_ = false;
   }
 
   // The methods from here to CheckForReading require `mutex_`.

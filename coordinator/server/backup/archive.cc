@@ -30,6 +30,26 @@ absl::Status ApplyEntry(const consensus::Entry& entry, statemachine::StateMachin
   return machine->Apply(entry.index, entry.term, batch);
 }
 
+// The last entry that can be read. Damage is left to those who need the file.
+LogIndex LastIndexOfFile(storage::FileSystem* fs, const ArchiveFile& file) {
+  if (file.is_backup) return ReadHeader(fs, file.path).value_or(Header()).meta.index;
+  absl::StatusOr<SegmentReader> log = SegmentReader::Open(fs, file.path, /*may_be_torn=*/false);
+  if (!log.ok()) return LogIndex(0);
+  while (log->Next().value_or(std::nullopt)) continue;
+  return log->position().last.index;
+}
+
+// A backup has all that its chain had when it was taken. Nothing in a file proves its name.
+absl::Status CheckBackupIsInOrder(storage::FileSystem* fs, const std::vector<ArchiveFile>& files, size_t backup,
+                                  const Header& header) {
+  if (backup == 0 || files[backup - 1].chain != files[backup].chain) return absl::OkStatus();
+  const LogIndex reached = LastIndexOfFile(fs, files[backup - 1]);
+  if (header.meta.index >= reached) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(
+      files[backup].path, " is an older backup than its name says: it ends at entry ", header.meta.index.value(),
+      ", and the file before it at entry ", reached.value(), "; remove it, so that a restore uses the earlier files"));
+}
+
 // `backups` are the chain's, as positions in `files`.
 absl::StatusOr<ChainSummary> VerifyChain(storage::FileSystem* fs, const std::vector<ArchiveFile>& files,
                                          const std::vector<size_t>& backups, const ReadProgress& progress) {
@@ -40,6 +60,7 @@ absl::StatusOr<ChainSummary> VerifyChain(storage::FileSystem* fs, const std::vec
   for (size_t i = 1; i < backups.size(); ++i) {
     const std::string& path = files[backups[i]].path;
     SYNOD_ASSIGN_OR_RETURN(const Header header, VerifyBackup(fs, path, progress));
+    SYNOD_RETURN_IF_ERROR(CheckBackupIsInOrder(fs, files, backups[i], header));
     later.emplace(header.meta.index, std::pair(path, header));
   }
   statemachine::StateMachine machine;
@@ -51,7 +72,18 @@ absl::StatusOr<ChainSummary> VerifyChain(storage::FileSystem* fs, const std::vec
       return absl::DataLossError(absl::StrCat(it->second.first, " differs from the state that ", reader.backup_path(),
                                               " and the log after it give"));
     }
-    SYNOD_ASSIGN_OR_RETURN(const std::optional<consensus::Entry> entry, reader.Next());
+    const absl::StatusOr<std::optional<consensus::Entry>> next = reader.Next();
+    if (absl::IsDataLoss(next.status())) {
+      const bool newer =
+          later.upper_bound(machine.applied_index()) != later.end() || files.back().chain > summary.chain;
+      return absl::DataLossError(
+          absl::StrCat(next.status().message(), ". The archive is intact up to ",
+                       absl::FormatTime(absl::FromUnixMillis(reader.complete_until_ms()), absl::UTCTimeZone()),
+                       ", which a restore reaches with --to-zxid ", machine.last_zxid().value(),
+                       newer ? ". Later backups may give a newer state: try a restore with --dry-run" : ""));
+    }
+    SYNOD_RETURN_IF_ERROR(next.status());
+    const std::optional<consensus::Entry>& entry = *next;
     if (!entry) break;
     if (const absl::Status applied = ApplyEntry(*entry, &machine); !applied.ok()) {
       return absl::Status(applied.code(), absl::StrCat("cannot apply entry ", entry->index.value(), " after ",
@@ -131,6 +163,7 @@ absl::StatusOr<ArchiveReader> ArchiveReader::Open(storage::FileSystem* fs, const
                      oldest_header.zxid.value(), " and was taken at ",
                      absl::FormatTime(absl::FromUnixMillis(oldest_header.time_ms), absl::UTCTimeZone())));
   }
+  SYNOD_RETURN_IF_ERROR(CheckBackupIsInOrder(fs, files, *chosen, chosen_header));
   return ArchiveReader(fs, files, *chosen, std::move(chosen_header));
 }
 

@@ -78,6 +78,8 @@ absl::Status ArchiveWriter::Resume(const std::vector<ArchiveFile>& files) {
   }
   if (backup == files.rend()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(const Header header, ReadBackup(fs_, backup->path, nullptr));
+  if (end && segment->number < backup->number && end->last.index > header.meta.index)
+    return absl::DataLossError(absl::StrCat(backup->path, " is an older backup than its name says"));
   ArchiveReader chain(fs_, files, static_cast<size_t>(&*backup - files.data()), header);
   for (bool more = true; more;) {
     SYNOD_ASSIGN_OR_RETURN(const std::optional<consensus::Entry> entry, chain.Next());

@@ -68,7 +68,14 @@ absl::StatusOr<RestoreSource> ReplayArchive(storage::FileSystem* fs, const Resto
   const LogIndex first = source.last.index;
   const Zxid limit = options.to_zxid.value_or(Zxid(INT64_MAX));
   while (source.machine->last_zxid() < limit) {
-    SYNOD_ASSIGN_OR_RETURN(const std::optional<consensus::Entry> entry, archive.Next());
+    const absl::StatusOr<std::optional<consensus::Entry>> next = archive.Next();
+    if (absl::IsDataLoss(next.status())) {
+      return absl::DataLossError(absl::StrCat(
+          next.status().message(), ". The archive is intact up to ", RestoreTimeText(archive.complete_until_ms()),
+          ", which a restore reaches with --to-zxid ", source.machine->last_zxid().value()));
+    }
+    SYNOD_RETURN_IF_ERROR(next.status());
+    const std::optional<consensus::Entry>& entry = *next;
     if (!entry) {
       if (options.to_time_ms && archive.complete_until_ms() < *options.to_time_ms) {
         return absl::OutOfRangeError(absl::StrCat(options.backup, " cannot be restored to ",
@@ -84,6 +91,9 @@ absl::StatusOr<RestoreSource> ReplayArchive(storage::FileSystem* fs, const Resto
   }
   SYNOD_RETURN_IF_ERROR(CheckZxidReached(source, options));
   absl::StrAppend(&source.origin, " and ", source.last.index - first, " archived log entries");
+  // Written by `synod backup --download` (docs/internals/formats/archive.md).
+  if (const std::string report = options.backup + "/download-errors"; fs->Exists(report))
+    source.notes.push_back("the download was incomplete, so newer states may be missing; see " + report);
   return source;
 }
 

@@ -195,6 +195,22 @@ TEST_F(EncryptedStoreTest, AWriterThatBeganOnAnEmptyStoreLooksAgainBeforeItWrite
   }
 }
 
+TEST_F(EncryptedStoreTest, AWriterThatFindsTheStoreEmptiedMarksItAgain) {
+  Open(Key('a'));
+  ASSERT_EQ(store_->Put("points/a", "x"), absl::OkStatus());
+  const std::vector<std::string> names = memory_->Names("");
+  for (const bool lists : {true, false}) {
+    memory_->objects.clear();
+    if (lists) {
+      EXPECT_EQ(store_->List("points/", [](const std::string&) { return absl::OkStatus(); }), absl::OkStatus());
+    } else {
+      EXPECT_THAT(Read("points/a"), HasSubstr("NOT_FOUND"));
+    }
+    ASSERT_EQ(store_->Put("points/a", "x"), absl::OkStatus());
+    EXPECT_EQ(memory_->Names(""), names);
+  }
+}
+
 TEST_F(EncryptedStoreTest, AStoreWhoseFirstWriteFailedAnywhereCanBeContinued) {
   Open(Key('a'));
   ASSERT_EQ(store_->Put("points/a", "1"), absl::OkStatus());

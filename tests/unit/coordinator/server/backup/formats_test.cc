@@ -201,6 +201,32 @@ TEST_F(BackupFormats, NothingIsReplayedAcrossDamageOrAHole) {
   EXPECT_THAT(Chosen({}), HasSubstr(Log(7) + " does not continue"));
 }
 
+TEST_F(BackupFormats, VerificationSaysHowFarADamagedLogCanBeRestored) {
+  WriteArchive();
+  Put(Log(6), Flipped(Get(Log(6)), Get(Log(6)).size() - 1));
+  EXPECT_THAT(VerifyArchive(&fs_, directory_).status().ToString(), ::testing::EndsWith("--to-zxid 4"));
+  Put(Log(3), Flipped(Get(Log(3)), Get(Log(3)).size() - 1));
+  EXPECT_THAT(VerifyArchive(&fs_, directory_).status().ToString(), HasSubstr("--to-zxid 2. Later backups"));
+}
+
+TEST_F(BackupFormats, AnOldBackupUnderANewerNameIsRefused) {
+  WriteArchive();
+  const auto backup = [this](uint64_t number) { return ArchivePath(directory_, 1, number, true); };
+  const std::string refusal = " is an older backup than its name says";
+  Put(backup(8), Get(backup(4)));
+  EXPECT_THAT(VerifyArchive(&fs_, directory_).status().ToString(), HasSubstr(backup(8) + refusal));
+  EXPECT_THAT(Chosen({}), HasSubstr(backup(8) + refusal));
+  EXPECT_FALSE(ArchiveWriter::Open(&fs_, directory_)->position());
+  WriteBackup(backup(9));
+  std::filesystem::rename(backup(9), backup(8));
+  EXPECT_EQ(Chosen({}), "6: until 6000");
+  Put(backup(9), Get(backup(4)));
+  EXPECT_THAT(Chosen({}), HasSubstr(backup(9) + refusal));
+  std::filesystem::remove(backup(9));
+  Put(backup(4), Get(backup(1)));
+  EXPECT_THAT(VerifyArchive(&fs_, directory_).status().ToString(), HasSubstr(backup(4) + refusal));
+}
+
 TEST_F(BackupFormats, ATornTailIsRemovedButDamageThereIsNot) {
   WriteArchive();
   const std::string good = Get(Log(7));
