@@ -91,7 +91,7 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
     assert json.loads(synod("--json", "topic", "backup", tmp_path / "other", "--list"))["topics"] == []
     assert "nothing to restore" in synod("topic", "backup", tmp_path / "other", "--verify", code=1)
     synod("--servers", site.hosts(), "--timeout", "1s", "topic", "backup", tmp_path / "other", "--topics", "copy|bulk", code=1)
-    assert "but it lacks 1 topic" in synod("topic", "backup", tmp_path / "other", "--verify")
+    assert "no complete copy of copy; its other topics are whole" in synod("topic", "backup", tmp_path / "other", "--verify", code=1)
 
     site.produce("bulk", ["in a later point"])
     site.synod(*backup, "--topics", "bulk", "--full")
@@ -106,6 +106,10 @@ def test_p5_p6_a_restore_stops_at_damage_and_resumes_after_kills(site, tmp_path)
     site.start_broker(1)
     site.synod(*restore, "--skip-existing")
     assert contents(site, "copy") == before
+
+    site.synod("topic", "delete", "bulk")
+    said = site.synod("topic", "restore", tmp_path / "other", "--execute", code=1)
+    assert "Restored bulk." in said and "no complete copy of them: copy" in said.splitlines()[-1]
 
 
 def losses_in(site, topic):
@@ -140,15 +144,55 @@ def test_p11_damage_costs_only_its_own_records_and_a_salvage_hides_aborted_ones(
     site.produce("whole", ["next"])
     assert site.synod("get", "/consumers/auditor/offsets/whole/0").strip() == "1"
     said = site.synod(*restore, "--salvage")
-    for part in ("hit-0 lacks the offsets 2 to 3", "offsets 6 to 7", "transaction from offset 1 is aborted", "with 2 gaps"):
+    for part in ("hit-0 lacks the offsets 2 to 3", "offsets 6 to 7", "offset 1 is aborted", "offset 4 is aborted", "with 2 gaps"):
         assert part in said
     assert losses_in(site, "hit") == [(0, 2, 4), (0, 6, 8)]
     site.produce("hit", ["next"])
     values = {offset: record[1] for (_, offset), record in site.records("hit", "read_committed").items()}
-    assert values == {0: "first", 4: "committed", 8: "next"}
+    assert values == {0: "first", 8: "next"}, "without the marker, both transactions look like one"
     assert site.synod("get", "/consumers/auditor/offsets/hit/0").strip() == "1"
     site.synod(*backup)
     assert "Verified" in synod("topic", "backup", tmp_path, "--verify"), "a salvaged topic can be backed up"
+
+
+def test_p11_a_resumed_restore_knows_its_gaps_and_options_and_an_abandoned_one_leaves_nothing(site, tmp_path):
+    with S3Mock() as bucket:
+        store = bucket.store(tmp_path)
+        site.create("keyed", 1, "cleanup.policy=compact,delete", "retention.ms=123456789")
+        site.create("spared")
+        site.produce("spared", ["whole"])
+        for value in ("MISSING", "middle", "REFUSED"):
+            site.synod("produce", "keyed", "--key", "k", value)
+            site.synod("topic", "backup", *store, "--topics", "keyed|spared")
+        missing, refused = (next(key for key, data in bucket.objects.items() if value in data) for value in (b"MISSING", b"REFUSED"))
+        for topic in ("keyed", "spared"):
+            site.synod("topic", "delete", topic)
+        restore = ["topic", "restore", *store, "--execute"]
+        bucket.refuse = lambda _, key, __: (403, "InvalidObjectState", "archived") if key == refused else None
+        assert "not verified: keyed;" in synod("topic", "backup", *store, "--verify", code=1)
+        chunk = bucket.objects.pop(missing)
+        said = site.synod(*restore, "--salvage", "--groups", "--replication-factor", 1, code=1)
+        for part in ("keyed-0 lacks the offsets 0 to 0", "bring back deleted keys", "InvalidObjectState", "Restored spared."):
+            assert part in said
+
+        bucket.refuse, bucket.objects[missing] = None, chunk
+        for words in (["--keep-retention"], ["keyed"]):
+            said = site.synod(*restore, *words, code=1)
+            for part in ("1 replica,", "retention will be off", "an earlier run had --groups", "has left gaps in keyed"):
+                assert part in said
+        assert "the damaged objects have changed" in site.synod(*restore, "--salvage", code=1)
+
+        [path] = (f"/synod/restores/{name}" for name in site.synod("ls", "/synod/restores").split())
+        kept = site.synod("--json", "topic", "undelete")
+        assert "do not keep its files" in site.synod("topic", "delete", "keyed")
+        assert site.synod("--json", "topic", "undelete").count('"keyed"') == kept.count('"keyed"') == 1
+        site.synod("topic", "delete", "spared")
+        # As if it had been killed before all topics were created.
+        site.synod("set", path, re.sub(r'("id": ?")[^"]*', r"\g<1>" + "A" * 22, site.synod("get", path).strip()))
+        site.create("newer")
+        site.synod("topic", "backup", *store, "--topics", "newer")
+        site.synod("topic", "delete", "newer")
+        assert "Restored newer." in site.synod(*restore)
 
 
 @pytest.mark.parametrize("recorded", [True, False], ids=["recorded", "as_0_4_leaves_it"])
@@ -227,7 +271,7 @@ def test_the_list_leads_to_a_deleted_topic_and_to_offsets_that_are_restored_alon
 
     alone = [*restore, "--groups-only", *old]
     plan = site.synod(*alone)
-    assert "offset 5 of twice-0 is beyond the end, and becomes 2" in plan and "other topics than those that were backed up: twice" in plan
+    assert "offset 5 of twice-0 is beyond the end, and becomes 2" in plan and "another topic id than in the backup: twice" in plan
     assert "no offsets of these groups" in site.synod(*alone, "--group", "typo", code=1)
     site.synod(*alone, "--group", "far", "--execute")
     assert committed("far") == "2" and "NoNode" in committed("near")

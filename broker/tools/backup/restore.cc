@@ -20,6 +20,8 @@ using broker::BatchHeader;
 
 // A new leader takes nothing until its log is replicated, and says so only then.
 constexpr int kIdleAppendsMax = 10;
+// After this many topics in a row have stopped at an unavailable chunk, the whole store counts as unavailable.
+constexpr int kUnavailableTopicsMax = 3;
 // Tiny chunks are sent at least this often, so that an interruption loses only seconds of reading.
 constexpr size_t kChunksPerSend = 4096;
 
@@ -87,7 +89,7 @@ class Restorer {
       SYNOD_RETURN_IF_ERROR(done(chunk->BatchBytes()));
     }
     for (size_t t = 0; t < topics_.size(); ++t) {
-      for (int32_t i = 0; salvages() && i < std::ssize(topics_[t].logs); ++i) {
+      for (int32_t i = 0; !HasStopped(topics_[t]) && i < std::ssize(topics_[t].logs); ++i) {
         if (LogAt({t, i}).damages < topics_[t].damages.size()) CrossGap({t, i}, topics_[t].copy->partitions[i].end);
       }
     }
@@ -95,8 +97,7 @@ class Restorer {
     SYNOD_RETURN_IF_ERROR(ReadEnds());
     std::vector<absl::Status> outcomes;
     outcomes.reserve(topics_.size());
-    for (const Topic& topic : topics_)
-      outcomes.push_back(HasStopped(topic) ? absl::DataLossError(topic.damages.front()) : CheckEnds(topic));
+    for (const Topic& topic : topics_) outcomes.push_back(HasStopped(topic) ? topic.stop : CheckEnds(topic));
     return outcomes;
   }
 
@@ -106,17 +107,19 @@ class Restorer {
     int64_t read = 0;    // how far the chunks have come
     size_t damages = 0;  // of its topic, before its last piece
     PartitionSalvage salvage;
+    SalvageGap last_gap;
   };
   struct Topic {
     const TopicCopy* copy = nullptr;
     std::vector<Log> logs;
-    bool complete = false;  // before this run
-    std::vector<std::string> damages = {};
+    bool complete = false;                  // before this run
+    std::vector<std::string> damages = {};  // that a salvage has passed
+    absl::Status stop = {};
   };
   using Place = std::pair<size_t, int32_t>;  // topic and partition
 
   bool salvages() const { return options_.salvage != nullptr; }
-  bool HasStopped(const Topic& topic) const { return !topic.damages.empty() && !salvages(); }
+  static bool HasStopped(const Topic& topic) { return !topic.stop.ok(); }
   Log& LogAt(Place place) { return topics_[place.first].logs[place.second]; }
   int64_t StartAt(Place place) const { return topics_[place.first].copy->partitions[place.second].start; }
 
@@ -159,17 +162,26 @@ class Restorer {
     const auto is_there = [&topic](const Piece& piece) {
       return piece.partition < std::ssize(topic.logs) && piece.to <= topic.logs[piece.partition].end;
     };
-    return salvages() || (!HasStopped(topic) && !std::ranges::all_of(chunk.pieces, is_there));
+    return !HasStopped(topic) && (salvages() || !std::ranges::all_of(chunk.pieces, is_there));
+  }
+
+  // A salvage passes only what is lost for certain, not what another key or a later request could read.
+  absl::Status TakeFailure(const absl::Status& failure, Topic* topic) {
+    if (absl::IsCancelled(failure) || (absl::IsUnavailable(failure) && ++unavailable_ == kUnavailableTopicsMax))
+      return failure;
+    if (salvages() && absl::IsDataLoss(failure)) {
+      topic->damages.emplace_back(failure.message());
+    } else {
+      topic->stop = failure;
+    }
+    return absl::OkStatus();
   }
 
   absl::Status TakeChunk(ChunkReader::Chunk* chunk) {
     Topic& topic = topics_[chunk->topic];
     if (HasStopped(topic)) return absl::OkStatus();
-    if (absl::IsDataLoss(chunk->status)) {
-      topic.damages.emplace_back(chunk->status.message());
-      return absl::OkStatus();
-    }
-    SYNOD_RETURN_IF_ERROR(chunk->status);
+    if (!chunk->status.ok()) return TakeFailure(chunk->status, &topic);
+    unavailable_ = 0;
     std::string_view rest = Hold(std::move(chunk->bytes));
     for (const Piece& piece : chunk->pieces) {
       const Place place{chunk->topic, piece.partition};
@@ -177,10 +189,10 @@ class Restorer {
       rest.remove_prefix(batches.size());
       if (piece.partition >= std::ssize(topic.logs) || piece.to > topic.copy->partitions[piece.partition].end ||
           (piece.from > LogAt(place).read && LogAt(place).damages == topic.damages.size())) {
-        topic.damages.push_back(absl::StrCat(store_->Where(chunk->name), " has offsets ", piece.from, " to ",
-                                             piece.to - 1, " of partition ", piece.partition,
-                                             ", which do not continue it"));
-        return absl::OkStatus();
+        return TakeFailure(absl::DataLossError(absl::StrCat(store_->Where(chunk->name), " has offsets ", piece.from,
+                                                            " to ", piece.to - 1, " of partition ", piece.partition,
+                                                            ", which do not continue it")),
+                           &topic);
       }
       CrossGap(place, piece.from);
       TakeBatches(place, batches);
@@ -197,8 +209,9 @@ class Restorer {
       const std::string_view batch = batches.substr(0, header.size_bytes());
       batches.remove_prefix(batch.size());
       if (header.next_offset() <= log.read) continue;
-      std::optional<std::string> replacement = salvages() ? log.salvage.Pass(batch) : std::nullopt;
-      unsent_[place].Add(replacement.has_value() ? Hold(*std::move(replacement)) : batch);
+      PartitionSalvage::Passed passed = salvages() ? log.salvage.Pass(batch) : PartitionSalvage::Passed();
+      if (passed.aborted_from.has_value()) gaps_.emplace_back(log.last_gap).aborted_from = {*passed.aborted_from};
+      unsent_[place].Add(passed.replacement.has_value() ? Hold(*std::move(passed.replacement)) : batch);
     }
   }
 
@@ -210,8 +223,8 @@ class Restorer {
     const auto suspects = std::span(topics_[place.first].damages).subspan(log.damages);
     std::string cause = suspects.front();
     if (suspects.size() > 1) absl::StrAppend(&cause, "; later objects that cannot be read: ", suspects.size() - 1);
-    gaps_.push_back(
-        {place.first, place.second, std::exchange(log.read, to), to, std::move(cause), std::move(bridge.aborted_from)});
+    log.last_gap = {place.first, place.second, std::exchange(log.read, to), to, std::move(cause), {}};
+    gaps_.emplace_back(log.last_gap).aborted_from = std::move(bridge.aborted_from);
     for (std::string& batch : bridge.batches) unsent_[place].Add(Hold(std::move(batch)));
   }
 
@@ -258,6 +271,7 @@ class Restorer {
   std::deque<std::string> held_;  // what those refer to
   size_t held_bytes_ = 0;
   std::vector<SalvageGap> gaps_;  // not reported yet
+  int unavailable_ = 0;           // topics, since the last chunk that was read
 };
 
 absl::Status OnlyOutcomeOf(const absl::StatusOr<std::vector<absl::Status>>& outcomes) {

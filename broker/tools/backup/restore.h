@@ -32,19 +32,19 @@ struct SalvageGap {
   int32_t partition = 0;
   int64_t from = 0, to = 0;
   std::string cause;                  // names the object
-  std::vector<int64_t> aborted_from;  // the transactions that were open there, and are aborted
+  std::vector<int64_t> aborted_from;  // the transactions that may have had a part there, and are aborted
 };
 
 struct RestoreOptions {
   // The batches of one call of the target, unless one is larger.
   size_t request_bytes = 9 << 20;  // half of a full chunk
-  // If set, a topic goes on after a damaged chunk. It is told each gap before any log passes it, and again by a
-  // repeated salvage. An error ends the work.
+  // If set, a topic goes on after a damaged chunk. It is told each gap before any log passes it, and again for
+  // each later transaction that the gap aborts. A repeated salvage tells all again. An error ends the work.
   std::function<absl::Status(const std::vector<SalvageGap>&)> salvage = nullptr;
 };
 
 // It goes on where the logs end, so it can be interrupted and called again. Returns for each topic OK if its logs end
-// as its copy does, or else the DataLoss at which it has stopped.
+// as its copy does, or else why it has stopped: DataLoss, or the error of a chunk that the store did not hand out.
 absl::StatusOr<std::vector<absl::Status>> RestoreAll(ObjectStore* store, const std::vector<const TopicCopy*>& copies,
                                                      Target target, ChunkDone done, const RestoreOptions& options = {});
 // Reads and checks all that RestoreAll would.

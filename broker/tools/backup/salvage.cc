@@ -1,5 +1,7 @@
 #include "broker/tools/backup/salvage.h"
 
+#include <utility>
+
 #include "broker/model/transaction_marker.h"
 
 namespace synod::topic_backup {
@@ -15,29 +17,43 @@ std::string AbortMarkerAt(int64_t offset, broker::TransactionMarker marker, cons
 
 }  // namespace
 
-std::optional<std::string> PartitionSalvage::Pass(std::string_view batch) {
+PartitionSalvage::Passed PartitionSalvage::Pass(std::string_view batch) {
   last_ = broker::BatchHeader::Decode(batch);
-  if (last_.transactional() && !last_.control()) open_.try_emplace(last_.producer_id, last_);
+  if (last_.transactional() && !last_.control()) PassRecords(&producers_[last_.producer_id]);
   const std::optional<broker::TransactionMarker> marker = broker::DecodeMarker(batch);
-  if (!marker.has_value()) return std::nullopt;
-  open_.erase(marker->producer_id);
-  if (doomed_.erase(marker->producer_id) == 0) return std::nullopt;
-  return AbortMarkerAt(last_.base_offset, *marker, last_);
+  if (!marker.has_value()) return {};
+  Producer& producer = producers_[marker->producer_id];
+  const Producer ended = std::exchange(producer, {producer.epoch, producer.next_sequence, gaps_});
+  if (!ended.doomed || !marker->commit) return {};
+  return {AbortMarkerAt(last_.base_offset, *marker, last_),
+          ended.open_from < 0 || ended.named ? std::nullopt : std::optional(ended.open_from)};
+}
+
+// Sequences show whether a gap held records of the producer. Only a new epoch shows that it held a marker.
+void PartitionSalvage::PassRecords(Producer* producer) const {
+  if (std::exchange(producer->gaps, gaps_) != gaps_) {
+    if (last_.producer_epoch > producer->epoch && last_.base_sequence == 0) {
+      producer->doomed = producer->open_from >= 0;
+    } else if (last_.producer_epoch != producer->epoch || last_.base_sequence != producer->next_sequence) {
+      producer->doomed = true;
+    }
+  }
+  producer->epoch = last_.producer_epoch;
+  producer->next_sequence = last_.last_sequence() == INT32_MAX ? 0 : last_.last_sequence() + 1;
+  if (producer->open_from < 0) producer->open_from = last_.base_offset;
 }
 
 PartitionSalvage::Bridge PartitionSalvage::Cross(int64_t from, int64_t to) {
   Bridge bridge;
-  for (auto open = open_.begin(); open != open_.end();) {
-    const auto [producer, first] = *open;
-    bridge.aborted_from.push_back(first.base_offset);
-    if (from < to) {
-      bridge.batches.push_back(AbortMarkerAt(from++, {producer, first.producer_epoch}, last_));
-      doomed_.erase(producer);
-      open = open_.erase(open);
-    } else {
-      doomed_.insert(producer);
-      ++open;
-    }
+  ++gaps_;
+  for (auto& [id, producer] : producers_) {
+    if (producer.open_from < 0) continue;
+    bridge.aborted_from.push_back(producer.open_from);
+    producer.doomed = true;
+    producer.named = from == to;
+    if (from == to) continue;  // there is no room for its marker, so it stays open
+    bridge.batches.push_back(AbortMarkerAt(from++, {id, producer.epoch}, last_));
+    producer.open_from = -1;
   }
   // Compaction leaves such batches too.
   if (from < to) {

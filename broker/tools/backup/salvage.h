@@ -1,10 +1,10 @@
 // Continues a partition across records that the store has lost (P11).
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,13 +13,16 @@
 
 namespace synod::topic_backup {
 
-// It sees all batches of one partition in order. A gap may have held the abort marker of any transaction that was open
-// there, and the producer's next commit would then expose the aborted records. So those transactions are aborted.
+// It sees all batches of one partition in order, and aborts each transaction that a gap may have held a part of: its
+// abort marker, so that the producer's next commit would expose aborted records, or some of its records.
 // The same batches and gaps give the same output, so a salvage can be interrupted and repeated.
 class PartitionSalvage {
  public:
-  // Returns what to restore in place of `batch`, if that differs.
-  std::optional<std::string> Pass(std::string_view batch);
+  struct Passed {
+    std::optional<std::string> replacement = {};  // what to restore in place of the batch
+    std::optional<int64_t> aborted_from = {};     // it aborts a committed transaction that no Bridge has named
+  };
+  Passed Pass(std::string_view batch);
 
   struct Bridge {
     std::vector<std::string> batches;   // the last one ends where the gap does
@@ -29,8 +32,19 @@ class PartitionSalvage {
   Bridge Cross(int64_t from, int64_t to);
 
  private:
-  std::map<int64_t, broker::BatchHeader> open_;  // the first batch of each open transaction, by producer
-  std::set<int64_t> doomed_;  // producers for whose marker a gap had no room: their next one becomes an abort
+  struct Producer {
+    int16_t epoch = -1;  // of its last records
+    int32_t next_sequence = 0;
+    size_t gaps = 0;         // before its last batch
+    int64_t open_from = -1;  // the first offset of its open transaction
+    bool doomed = false;     // its next marker becomes an abort
+    bool named = false;      // a Bridge has named the open transaction
+  };
+
+  void PassRecords(Producer* producer) const;
+
+  std::map<int64_t, Producer> producers_;  // the transactional ones
+  size_t gaps_ = 0;
   broker::BatchHeader last_{.leader_epoch = 0};
 };
 

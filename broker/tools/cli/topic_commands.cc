@@ -200,13 +200,18 @@ int Delete(Environment& env, const TopicOptions& o) {
     const std::string question = "Delete the topic " + o.name + " and all its records?";
     if (topic.ok() && !env.Confirm(question)) return env.Refuse("nothing was deleted");
   }
+  const bool knows_ensemble = env.settings.brokers.empty() && access.brokers->security()->bootstrap_servers.empty();
+  const bool unfinished = topic.ok() && knows_ensemble && IsUnfinishedRestore(env, *topic);
   const absl::Status deleted = ChangeTopic(
       *access.brokers, o.name, [&](auto& to) { return kafka::DeleteTopic(to, o.name, access.brokers->timeout_ms()); });
   if (o.if_there && absl::IsNotFound(deleted)) return Done(env, o.name, o.name + " was not there", "deleted", false);
   if (!deleted.ok()) return FailChange(env, deleted, o.name);
   const int code = Done(env, o.name, "Deleted " + o.name, "deleted");
-  const bool knows_ensemble = env.settings.brokers.empty() && access.brokers->security()->bootstrap_servers.empty();
-  if (topic.ok() && knows_ensemble) TellHowToUndelete(env, *access.brokers, o.name, *topic);
+  if (unfinished) {
+    PurgeUnfinishedRestore(env, o.name, *topic);
+  } else if (topic.ok() && knows_ensemble) {
+    TellHowToUndelete(env, *access.brokers, o.name, *topic);
+  }
   return code;
 }
 

@@ -11,6 +11,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
+#include "broker/cluster/link_znodes.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/undeletion.h"
 #include "broker/cluster/znode_codec.h"
@@ -363,6 +364,30 @@ int PurgeDeletedTopic(Environment& env, const std::string& name, const std::stri
   const JsonValue json = {{"topic", name}, {"id", topic.id.ToString()}, {"purged", true}};
   env.io.out << (env.settings.json ? JsonText(json) : env.Shown("Purged " + name)) << std::endl;
   return kExitOk;
+}
+
+bool IsUnfinishedRestore(Environment& env, const kafka::Topic& topic) {
+  client::BlockingClient* const client = env.Reader();
+  if (client == nullptr) return false;
+  const auto node = client->Get(cluster::LinkedTopicPath(IdOfTopic(topic)), client::ReadStrength::kLinearizable);
+  const auto linked = cluster::DecodeLinkedTopic(node.ok() ? node->data.value_or("") : "", 0);
+  return linked.ok() && linked->restoring();
+}
+
+void PurgeUnfinishedRestore(Environment& env, const std::string& name, const kafka::Topic& topic) {
+  const auto purge = [&]() -> absl::Status {
+    client::BlockingClient* const client = env.Session();
+    if (client == nullptr) return absl::UnavailableError("there is no session");
+    ClusterZnodes znodes(client);
+    SYNOD_ASSIGN_OR_RETURN(auto deleted, ReadDeletedTopics(znodes, name, IdOfTopic(topic).ToString()));
+    if (deleted.empty()) return absl::OkStatus();
+    deleted.front().kept.reset();
+    return znodes.Commit({deleted.front().Write()}, "the deleted topic " + name);
+  };
+  const absl::Status status = purge();
+  env.Notice(status.ok() ? "it was an unfinished restore, so the brokers do not keep its files"
+                         : absl::StrCat("it was an unfinished restore, so do not undelete it; `synod topic purge ",
+                                        name, " --id ", IdOfTopic(topic).ToString(), "` failed: ", status.message()));
 }
 
 void TellHowToUndelete(Environment& env, BrokerConnections& brokers, const std::string& name,

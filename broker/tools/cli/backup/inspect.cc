@@ -230,20 +230,28 @@ absl::Status VerifyTopicBackup(Environment& env, const StoreOptions& options, st
   SYNOD_ASSIGN_OR_RETURN(const std::vector<absl::Status> outcomes, topic_backup::VerifyAll(store, copies, advance));
   bar.Wipe();
   std::vector<std::string> damaged;
+  absl::Status unreadable;
   for (auto outcome = outcomes.begin(); const auto& [name, copy] : point.topics) {
     if (!outcome->ok()) {
       Say(env, "error", absl::StrCat(name, ": ", outcome->message()));
       damaged.push_back(name);
+      if (!absl::IsDataLoss(*outcome)) unreadable.Update(*outcome);
     }
     ++outcome;
   }
+  if (!unreadable.ok())
+    return {unreadable.code(), "these topics are not verified: " + SomeNames(damaged) +
+                                   "; run the command again when their objects can be read"};
   if (!damaged.empty())
     return absl::DataLossError(
         "these topics cannot be restored from this point: " + SomeNames(damaged) +
         "; stop any running backup and take a new one with --full, or try an earlier point with --to-time");
+  if (!unfinished.empty())
+    return absl::FailedPreconditionError(
+        absl::StrCat(subject, " has no complete copy of ", SomeNames(unfinished),
+                     "; its other topics are whole. Run the backup until it has copied all"));
   Say(env, "done",
-      absl::StrCat("Verified ", subject, ": ", Counted(point.topics.size(), "topic"), ", ", HumanBytes(bytes),
-                   unfinished.empty() ? "" : ", but it lacks " + Counted(unfinished.size(), "topic"), "."));
+      absl::StrCat("Verified ", subject, ": ", Counted(point.topics.size(), "topic"), ", ", HumanBytes(bytes), "."));
   return absl::OkStatus();
 }
 

@@ -158,7 +158,8 @@ class RestoreChecks {
     namespace cluster = broker::cluster;
     std::vector<std::string> parents = {kRestoresPath, std::string(cluster::kLinkedTopicsPath)};
     if (records_loss) parents.emplace_back(cluster::kLossesPath);
-    std::map<std::string, std::vector<std::string>> refusals;
+    std::vector<std::string> refused;
+    std::string reason;  // of the first
     for (const std::string& parent : parents) {
       const std::string child = parent + "/probe";
       const client::CreateOptions if_missing{.on_existing = client::OnExisting::kKeep};
@@ -169,9 +170,10 @@ class RestoreChecks {
           parent);
       if (absl::IsAborted(status)) continue;
       if (!absl::IsFailedPrecondition(status)) return status;
-      refusals[std::string(status.message())].push_back(parent);
+      if (refused.empty()) reason = std::string(status.message());
+      refused.push_back(parent);
     }
-    for (const auto& [reason, refused] : refusals)
+    if (!refused.empty())
       plan_.problems.push_back("the restore cannot write the znodes in " + SomeNames(refused) + ": " + reason);
     return absl::OkStatus();
   }

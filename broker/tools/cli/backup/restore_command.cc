@@ -4,9 +4,11 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/store.h"
@@ -19,6 +21,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/long_commands.h"
+#include "coordinator/base/crc32c.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/progress.h"
 
@@ -42,31 +45,56 @@ class TopicRestore {
     SYNOD_ASSIGN_OR_RETURN(const RestoreState state, ReadRestoreState(znodes_));
     SYNOD_ASSIGN_OR_RETURN(plan_, PlanRestore(env_, o_, store_, state));
     if (!plan_.topics.empty()) {
-      const bool records_loss = plan_.salvage || !LossOfRestore().ranges.empty();
+      const bool records_loss = o_.salvage || !LossOfRestore().ranges.empty();
       SYNOD_ASSIGN_OR_RETURN(request_bytes_, CheckTopicRestore(brokers_, znodes_, Groups(), records_loss, &plan_));
     }
     PrintPlan();
     SYNOD_RETURN_IF_ERROR(plan_.Refusal());
-    if (plan_.topics.empty() && plan_.finished.empty())
+    if (plan_.topics.empty() && plan_.finished.empty() && plan_.left_out.empty())
       return o_.skip_existing ? absl::OkStatus() : absl::NotFoundError("there is no topic to restore");
     if (!o_.execute) {
       Say(env_, "plan", "Nothing was changed; add --execute to do this.");
       return absl::OkStatus();
     }
     if (const absl::Status status = plan_.topics.empty() ? absl::OkStatus() : Execute(); !status.ok()) {
+      if (absl::IsAlreadyExists(status))
+        return absl::AlreadyExistsError(absl::StrCat(
+            status.message(), ". A client or another restore has just created it; see the plan without --execute"));
       return {status.code(),
               absl::StrCat(status.message(), ". The restore is not finished",
                            point_is_gone_ ? "" : ": run the command again to go on, or delete its topics")};
     }
     PrintOutcome();
-    if (damaged_.empty()) return ForgetRecords();
-    return absl::DataLossError(
-        "these topics are not finished, and take no records: " + SomeNames(damaged_) +
-        "; put back the damaged or missing objects and run the command again, add --salvage to go on without their "
-        "records, or delete these topics and try an earlier --to-time");
+    if (damaged_.empty()) SYNOD_RETURN_IF_ERROR(ForgetRecords());
+    return Shortfall();
   }
 
  private:
+  using GapPlaces = std::set<std::tuple<size_t, int32_t, int64_t>>;  // topic, partition and first offset
+  struct MetGaps {
+    uint32_t gaps = 0, crc = 0;
+  };
+
+  // OK if every topic that was wanted is restored.
+  absl::Status Shortfall() const {
+    std::vector<std::string> parts;
+    if (!damaged_.empty()) {
+      parts.push_back(
+          "these topics are not finished, and take no records: " + SomeNames(damaged_) +
+          (unreadable_.ok()
+               ? "; put back the damaged or missing objects and run the command again, add --salvage to go on without "
+                 "their records, or delete these topics and try an earlier --to-time"
+               : "; run the command again when their objects can be read. To go on without such an object, move it out "
+                 "of the store and add --salvage"));
+    }
+    if (!plan_.left_out.empty()) {
+      parts.push_back("these topics are not restored, because the point has no complete copy of them: " +
+                      SomeNames(plan_.left_out) + "; name them to search the earlier points");
+    }
+    if (parts.empty()) return absl::OkStatus();
+    return {unreadable_.ok() ? absl::StatusCode::kDataLoss : unreadable_.code(), absl::StrJoin(parts, ". Also, ")};
+  }
+
   std::vector<std::string> Names() const {
     std::vector<std::string> names;
     names.reserve(plan_.topics.size());
@@ -90,8 +118,8 @@ class TopicRestore {
                        topic.name == topic.source ? "" : " as " + topic.name, " to ", PointTime(topic.point.time_ms),
                        behind < absl::Minutes(1) ? "" : " (its copy is " + absl::FormatDuration(behind) + " older)",
                        ": ", Counted(topic.copy.partitions.size(), "partition"), ", ",
-                       Counted(topic.replicas, "replica"), ", ", Grouped(topic.copy.LiveOffsets()), " offsets, ",
-                       HumanBytes(topic.copy.bytes),
+                       Counted(topic.replicas, "replica"), ", ", Grouped(topic.copy.LiveOffsets()),
+                       topic.copy.LiveOffsets() == 1 ? " offset, " : " offsets, ", HumanBytes(topic.copy.bytes),
                        o_.groups ? ", " + Counted(topic.copy.groups.size(), "group") : ""));
     }
     std::vector<std::string> finished;
@@ -110,19 +138,21 @@ class TopicRestore {
 
   void PrintOutcome() const {
     std::vector<std::string> names;
+    size_t gaps = 0;
     for (const auto* topics : {&plan_.finished, &plan_.topics}) {
       for (const RestoredTopic& topic : *topics) {
         names.push_back(topic.name);
+        gaps += topic.manner.gaps;
         if (topic.lifted.empty()) continue;
         Say(env_, "note",
-            absl::StrCat("to turn retention on again: synod topic alter ", topic.name, " --config ",
-                         absl::StrJoin(topic.lifted, " --config ", absl::PairFormatter("="))));
+            absl::StrCat("to turn retention on again (this needs AlterConfigs): synod topic alter ", topic.name,
+                         " --config ", absl::StrJoin(topic.lifted, " --config ", absl::PairFormatter("="))));
       }
     }
     if (names.empty()) return;
-    Say(env_, damaged_.empty() ? "done" : "step",
+    Say(env_, Shortfall().ok() ? "done" : "step",
         absl::StrCat("Restored ", SomeNames(names),
-                     gaps_ == 0 ? "" : ", with " + Counted(gaps_, "gap") + " (see `synod loss list`)",
+                     gaps == 0 ? "" : ", with " + Counted(gaps, "gap") + " (see `synod loss list`)",
                      ". Restart the producers before they write."));
   }
 
@@ -211,24 +241,31 @@ class TopicRestore {
       return env_.interrupted() ? absl::CancelledError("interrupted") : absl::OkStatus();
     };
     topic_backup::RestoreOptions options{.request_bytes = request_bytes_};
-    if (plan_.salvage) {
+    if (o_.salvage) {
       options.salvage = [&](const std::vector<topic_backup::SalvageGap>& gaps) {
         bar.Wipe();
         return ReportGaps(gaps);
       };
     }
-    SYNOD_ASSIGN_OR_RETURN(const std::vector<absl::Status> outcomes,
+    SYNOD_ASSIGN_OR_RETURN(std::vector<absl::Status> outcomes,
                            topic_backup::RestoreAll(store_, copies, append, advance, options));
     bar.Wipe();
     for (size_t i = 0; i < names.size(); ++i) {
+      // Otherwise the log has other gaps, and other aborted transactions, than this run has reported.
+      if (outcomes[i].ok() && !HasMetRecordedGaps(i))
+        outcomes[i] = absl::DataLossError(
+            "an earlier run with --salvage has left gaps in it, and the damaged objects have changed since; delete the "
+            "topic and restore it again");
       if (outcomes[i].ok()) {
-        Say(env_, "step",
-            names[i] + (salvaged_.contains(i) ? " has the rest of its records." : " has all its records."));
+        Say(env_, "step", names[i] + (met_[i].gaps > 0 ? " has the rest of its records." : " has all its records."));
         continue;
       }
       Say(env_, "error", absl::StrCat(names[i], ": ", outcomes[i].message()));
-      if (const absl::Status gone = CheckPointOf(plan_.topics[i]); !gone.ok())
+      if (!absl::IsDataLoss(outcomes[i])) {
+        unreadable_.Update(outcomes[i]);
+      } else if (const absl::Status gone = CheckPointOf(plan_.topics[i]); !gone.ok()) {
         Say(env_, "error", std::string(gone.message()));
+      }
       damaged_.push_back(names[i]);
     }
     std::erase_if(plan_.topics,
@@ -244,6 +281,29 @@ class TopicRestore {
     return PointIsGone(o_, topic.name, topic.point.time_ms);
   }
 
+  bool HasMetRecordedGaps(size_t topic) {
+    const RestoreManner& recorded = plan_.topics[topic].manner;
+    return met_[topic].gaps == recorded.gaps && met_[topic].crc == recorded.gaps_crc;
+  }
+
+  // A topic's gaps come in the same order in each run. Those beyond the recorded ones enter the plan.
+  void MeetGap(const topic_backup::SalvageGap& gap) {
+    RestoredTopic& topic = plan_.topics[gap.topic];
+    const bool is_new = HasMetRecordedGaps(gap.topic);
+    MetGaps& met = met_[gap.topic];
+    met = {met.gaps + 1, Crc32c(absl::StrCat(met.crc, " ", gap.partition, " ", gap.from, " ", gap.to))};
+    if (is_new) {
+      topic.manner.gaps = met.gaps;
+      topic.manner.gaps_crc = met.crc;
+    }
+    Say(env_, "warning",
+        absl::StrCat(TopicPartition{topic.name, gap.partition}.ToString(), " lacks the offsets ", gap.from, " to ",
+                     gap.to - 1, ": ", gap.cause));
+    const auto policy = topic.settings.find("cleanup.policy");
+    if (met.gaps == 1 && policy != topic.settings.end() && absl::StrContains(policy->second, "compact"))
+      Say(env_, "warning", topic.name + " is compacted, so its gaps can bring back deleted keys and old values");
+  }
+
   absl::Status ReportGaps(const std::vector<topic_backup::SalvageGap>& gaps) {
     std::set<topic_backup::PointName> points;
     for (const topic_backup::SalvageGap& gap : gaps) {
@@ -252,23 +312,22 @@ class TopicRestore {
     }
     broker::cluster::Loss loss{.kind = broker::cluster::kRestoreLoss};
     size_t aborted = 0;
+    GapPlaces in_loss;
     for (const topic_backup::SalvageGap& gap : gaps) {
       const TopicPartition partition{plan_.topics[gap.topic].name, gap.partition};
-      Say(env_, "warning",
-          absl::StrCat(partition.ToString(), " lacks the offsets ", gap.from, " to ", gap.to - 1, ": ", gap.cause));
+      if (printed_.emplace(gap.topic, gap.partition, gap.from).second) MeetGap(gap);
       for (const int64_t from : gap.aborted_from) {
         Say(env_, "warning",
             absl::StrCat(partition.ToString(), ": the transaction from offset ", from,
-                         " is aborted, because its marker may have been in that gap"));
+                         " is aborted, because a part of it may have been in the gap at offset ", gap.from));
       }
-      loss.Add({partition, gap.from, gap.to});
+      if (in_loss.emplace(gap.topic, gap.partition, gap.from).second) loss.Add({partition, gap.from, gap.to});
       aborted += gap.aborted_from.size();
-      salvaged_.insert(gap.topic);
     }
-    gaps_ += gaps.size();
-    loss.reason = absl::StrCat("`synod topic restore --salvage` left out these records",
-                               aborted == 0 ? "" : ", and aborted " + Counted(aborted, "open transaction"), ": ",
-                               gaps.front().cause);
+    SYNOD_RETURN_IF_ERROR(StoreRecord());
+    loss.reason =
+        absl::StrCat("`synod topic restore --salvage` left out these records",
+                     aborted == 0 ? "" : ", and aborted " + Counted(aborted, "transaction"), ": ", gaps.front().cause);
     std::vector<client::Operation> operations;
     AddAcceptedLoss(std::move(loss), &operations);
     return znodes_.Commit(std::move(operations), "the list of losses");
@@ -295,8 +354,9 @@ class TopicRestore {
   RestorePlan plan_;
   size_t request_bytes_ = 0;
   std::vector<std::string> damaged_;
-  std::set<size_t> salvaged_;  // the topics with gaps
-  size_t gaps_ = 0;
+  absl::Status unreadable_;        // the first failure of a topic that is no damage
+  std::map<size_t, MetGaps> met_;  // in this run, by topic
+  GapPlaces printed_;
   bool point_is_gone_ = false;
 };
 

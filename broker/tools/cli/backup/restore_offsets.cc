@@ -37,7 +37,7 @@ absl::Status KeepTopicsWithOffsets(const TopicRestoreOptions& options, BrokerCon
     (options.topics.empty() ? plan->warnings : plan->problems)
         .push_back("these topics do not exist, and get no offsets: " + SomeNames(missing));
   if (!replaced.empty())
-    plan->warnings.push_back("these are other topics than those that were backed up: " + SomeNames(replaced) +
+    plan->warnings.push_back("these topics have another topic id than in the backup: " + SomeNames(replaced) +
                              "; the offsets fit only if they were restored, undeleted or copied by a link");
   return absl::OkStatus();
 }

@@ -31,7 +31,6 @@ class RestorePlanner {
 
   absl::StatusOr<RestorePlan> Run() {
     plan_.record_path = RecordPath();
-    plan_.salvage = o_.salvage;
     SYNOD_ASSIGN_OR_RETURN(stored_, topic_backup::ListPoints(store_));
     const RestoreRecord* const record = RecordToContinue();
     SYNOD_RETURN_IF_ERROR(record != nullptr ? Continue(*record) : Begin());
@@ -40,7 +39,11 @@ class RestorePlanner {
                                "; delete them, or use --as or --skip-existing");
     if (!existing_.empty() && o_.skip_existing)
       plan_.warnings.push_back("these topics exist, and stay as they are: " + SomeNames(existing_));
+    ChooseManners();
     SYNOD_RETURN_IF_ERROR(ReadCopies());
+    if (!plan_.left_out.empty())
+      plan_.warnings.push_back("these topics are left out, because their first copy is not complete: " +
+                               SomeNames(plan_.left_out));
     return std::move(plan_);
   }
 
@@ -58,15 +61,10 @@ class RestorePlanner {
 
   const RestoreRecord* RecordToContinue() const {
     const auto found = state_.records.find(plan_.record_path);
-    if (found == state_.records.end() || state_.IsAbandoned(found->second)) return nullptr;
-    const auto can_go_on = [this](const auto& entry) { return IsStored(entry.second.point); };
-    const auto has_begun = [this](const auto& entry) { return state_.Has(entry.first, entry.second); };
-    const auto& topics = found->second.topics;
-    return std::ranges::any_of(topics, has_begun) || std::ranges::all_of(topics, can_go_on) ? &found->second : nullptr;
+    return found == state_.records.end() || state_.IsAbandoned(found->second) ? nullptr : &found->second;
   }
 
   absl::Status Continue(const RestoreRecord& record) {
-    plan_.salvage |= record.salvage;
     plan_.warnings.push_back(
         "this continues an earlier run of the command, with the topics and the point that it chose");
     for (const auto& [name, recorded] : record.topics) {
@@ -81,7 +79,20 @@ class RestorePlanner {
       if (topic.stage != Stage::kFinished && !IsStored(topic.point)) return PointIsGone(o_, name, topic.point.time_ms);
       (topic.stage == Stage::kFinished ? plan_.finished : plan_.topics).push_back(std::move(topic));
     }
+    PointName newest = {};
+    for (const auto& [name, recorded] : record.topics) newest = std::max(newest, recorded.point);
+    if (named_.empty() && IsStored(newest)) {
+      SYNOD_ASSIGN_OR_RETURN(point_, topic_backup::ReadPoint(store_, newest));
+      FindLeftOut();
+    }
     return absl::OkStatus();
+  }
+
+  void FindLeftOut() {
+    for (const auto& [name, copy] : point_.unfinished) {
+      if (!point_.topics.contains(name) && !(o_.skip_existing && state_.topics.contains(name)))
+        plan_.left_out.push_back(name);
+    }
   }
 
   absl::Status Begin() {
@@ -97,10 +108,7 @@ class RestorePlanner {
     }
     if (named_.empty()) {
       for (const auto& [name, copy] : point_.topics) sources.insert(name);
-      for (const auto& [name, copy] : point_.unfinished) {
-        if (!sources.contains(name))
-          plan_.warnings.push_back(name + " is left out, because its first copy is not complete");
-      }
+      FindLeftOut();
     } else {
       SYNOD_ASSIGN_OR_RETURN(lives_, SearchPoints(env_, store_, points_, named_));
     }
@@ -120,12 +128,43 @@ class RestorePlanner {
   std::string NameOf(const std::string& source) const { return o_.as.empty() ? source : o_.as; }
   bool IsBegun(const std::string& name) const { return state_.unfinished.contains(name); }
 
-  // The record of the other command that has begun this topic; null if there is none.
-  const RestoreRecord* RecordOf(const std::string& name) const {
+  // What the command that has come furthest with this topic has recorded; null if there is nothing.
+  const RestoreRecord::Topic* RecordOf(const std::string& name) const {
+    const auto progress = [](const RestoreRecord::Topic* of) { return std::pair(of->manner.gaps, !of->id.empty()); };
+    const RestoreRecord::Topic* furthest = nullptr;
     for (const auto& [path, record] : state_.records) {
-      if (record.topics.contains(name) && state_.Has(name, record.topics.at(name))) return &record;
+      const auto found = record.topics.find(name);
+      if (found == record.topics.end() || !state_.Has(name, found->second)) continue;
+      if (furthest == nullptr || progress(&found->second) > progress(furthest)) furthest = &found->second;
     }
-    return nullptr;
+    return furthest;
+  }
+
+  // A topic that exists keeps the replicas and the retention with which it was created.
+  void ChooseManners() {
+    std::vector<std::string> salvaged, different, with_groups;
+    for (auto* topics : {&plan_.topics, &plan_.finished}) {
+      for (RestoredTopic& topic : *topics) {
+        const RestoreRecord::Topic* const recorded = RecordOf(topic.name);
+        RestoreManner& manner = topic.manner;
+        manner = recorded != nullptr ? recorded->manner : RestoreManner{o_.replication_factor, o_.keep_retention};
+        manner.groups |= o_.groups;
+        if (topic.stage != Stage::kBegun) continue;
+        if (manner.gaps > 0 && !o_.salvage) salvaged.push_back(topic.name);
+        if (manner.groups && !o_.groups) with_groups.push_back(topic.name);
+        if (manner.replication_factor != o_.replication_factor || manner.keep_retention != o_.keep_retention)
+          different.push_back(topic.name);
+      }
+    }
+    if (!salvaged.empty())
+      plan_.problems.push_back("an earlier run with --salvage has left gaps in " + SomeNames(salvaged) +
+                               "; add --salvage to go on, or delete these topics and restore them again");
+    if (!different.empty())
+      plan_.warnings.push_back("these topics keep the replicas and the retention that an earlier run gave them: " +
+                               SomeNames(different));
+    if (!with_groups.empty())
+      plan_.warnings.push_back("an earlier run had --groups; add it, or the groups get no offsets in " +
+                               SomeNames(with_groups));
   }
 
   // The point from which the unfinished topic `name` is being restored, if that is the topic `source` of this store.
@@ -153,7 +192,7 @@ class RestorePlanner {
     if (!std::ranges::binary_search(stored_, since_ms, {}, &PointName::time_ms))
       return PointIsGone(o_, topic->name, since_ms);
     const std::optional<PointName> point = BegunPoint(topic->source, topic->name);
-    const RestoreRecord* const record = RecordOf(topic->name);
+    const RestoreRecord::Topic* const record = RecordOf(topic->name);
     const bool time_fits = !o_.to_time_ms.has_value() || (record == nullptr && !o_.relative_time.empty()) ||
                            point == NewestPointWith(topic->source);
     if (!point.has_value() || !time_fits) {
@@ -161,7 +200,6 @@ class RestorePlanner {
           "topic ", topic->name, " is an unfinished restore of something else, from ", PointTime(since_ms),
           "; finish that", point.has_value() ? " with this time in --to-time" : "", ", or delete the topic"));
     }
-    plan_.salvage |= record != nullptr && record->salvage;
     topic->point = *point;
     topic->stage = Stage::kBegun;
     topic->id = state_.topics.at(topic->name);
@@ -223,7 +261,7 @@ class RestorePlanner {
   }
 
   void ChooseSettings(RestoredTopic* topic) {
-    topic->replicas = o_.replication_factor > 0 ? o_.replication_factor : topic->copy.replicas;
+    topic->replicas = topic->manner.replication_factor > 0 ? topic->manner.replication_factor : topic->copy.replicas;
     for (const auto& [key, value] : topic->copy.settings) {
       if (const std::optional<std::string> problem = cluster::ProblemOfTopicConfig({{key, value}})) {
         plan_.warnings.push_back(absl::StrCat(topic->name, " does not get ", key, "=", value, ": ", *problem));
@@ -233,7 +271,8 @@ class RestorePlanner {
     }
     // Retention goes by the records' timestamps, so it could delete them at once.
     const auto policy = topic->settings.find("cleanup.policy");
-    if (!o_.keep_retention && (policy == topic->settings.end() || absl::StrContains(policy->second, "delete"))) {
+    if (!topic->manner.keep_retention &&
+        (policy == topic->settings.end() || absl::StrContains(policy->second, "delete"))) {
       for (const char* key : {"retention.ms", "retention.bytes"}) {
         const std::string before = std::exchange(topic->settings[key], "-1");
         if (!before.empty() && before != "-1") topic->lifted[key] = before;
@@ -272,9 +311,9 @@ broker::TopicId RestoredTopic::RestoreId() const {
 }
 
 RestoreRecord RestorePlan::Record() const {
-  RestoreRecord record{.salvage = salvage};
+  RestoreRecord record;
   for (const auto* list : {&topics, &finished}) {
-    for (const RestoredTopic& topic : *list) record.topics[topic.name] = {topic.point, topic.id};
+    for (const RestoredTopic& topic : *list) record.topics[topic.name] = {topic.point, topic.id, topic.manner};
   }
   return record;
 }

@@ -30,6 +30,7 @@ struct RestoredTopic {
   topic_backup::TopicCopy copy = {};  // with the chosen groups only
   Stage stage = Stage::kNew;          // how far an interrupted run has come
   broker::TopicId id = {};            // in the cluster, once it is created
+  RestoreManner manner = {};
   int32_t replicas = 0;
   kafka::SettingValues settings = {};
   kafka::SettingValues lifted = {};  // the retention that `settings` turn off
@@ -41,8 +42,8 @@ struct RestoredTopic {
 struct RestorePlan {
   std::vector<RestoredTopic> topics;  // to be created or continued
   std::vector<RestoredTopic> finished;
-  std::string record_path;  // the same for each run of the same command
-  bool salvage = false;
+  std::string record_path;            // the same for each run of the same command
+  std::vector<std::string> left_out;  // all topics are wanted, but these have no complete copy
   std::vector<std::string> warnings;
   std::vector<std::string> problems;  // why it cannot start
 

@@ -13,17 +13,42 @@
 namespace synod::cli {
 namespace {
 
+RestoreManner DecodeRestoreManner(const JsonValue& json) {
+  const auto number = [&json](const char* key) {
+    return json.contains(key) && json[key].is_number_unsigned() ? json[key].get<uint32_t>() : 0;
+  };
+  const auto flag = [&json](const char* key) { return json.contains(key) && json[key] == true; };
+  return {static_cast<int32_t>(number("replication_factor")), flag("keep_retention"), flag("groups"), number("gaps"),
+          number("gaps_crc")};
+}
+
+// Without the defaults, so that the record of many topics fits into a znode.
+JsonValue EncodeRestoreManner(const RestoreManner& manner) {
+  JsonValue json = JsonValue::object();
+  if (manner.replication_factor > 0) json["replication_factor"] = manner.replication_factor;
+  if (manner.keep_retention) json["keep_retention"] = true;
+  if (manner.groups) json["groups"] = true;
+  if (manner.gaps > 0) {
+    json["gaps"] = manner.gaps;
+    json["gaps_crc"] = manner.gaps_crc;
+  }
+  return json;
+}
+
 std::optional<RestoreRecord> DecodeRestoreRecord(const std::string& data) {
   const JsonValue json = JsonValue::parse(data, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object() || !json.contains("points") || !json["points"].is_object()) return std::nullopt;
-  RestoreRecord record{.salvage = json.contains("salvage") && json["salvage"] == true};
+  RestoreRecord record;
   for (const auto& point : json["points"].items()) {
     const std::optional<topic_backup::PointName> name = topic_backup::ParsePointName(point.key());
     if (!name.has_value() || !point.value().is_object()) return std::nullopt;
     for (const auto& entry : point.value().items()) {
       RestoreRecord::Topic& topic = record.topics[entry.key()] = {*name};
-      if (!entry.value().is_string() || !broker::TopicId::Parse(entry.value().get<std::string>(), &topic.id))
+      const JsonValue& value = entry.value();
+      if (!value.contains("id") || !value["id"].is_string() ||
+          !broker::TopicId::Parse(value["id"].get<std::string>(), &topic.id))
         return std::nullopt;
+      topic.manner = DecodeRestoreManner(value);
     }
   }
   return record.topics.empty() ? std::nullopt : std::optional(std::move(record));
@@ -32,9 +57,12 @@ std::optional<RestoreRecord> DecodeRestoreRecord(const std::string& data) {
 }  // namespace
 
 std::string RestoreRecord::Encode() const {
-  std::map<std::string, std::map<std::string, std::string>> points;
-  for (const auto& [name, topic] : topics) points[topic.point.ToString()][name] = topic.id.ToString();
-  return JsonText({{"version", 1}, {"salvage", salvage}, {"points", points}});
+  std::map<std::string, std::map<std::string, JsonValue>> points;
+  for (const auto& [name, topic] : topics) {
+    JsonValue& json = points[topic.point.ToString()][name] = EncodeRestoreManner(topic.manner);
+    json["id"] = topic.id.ToString();
+  }
+  return JsonText({{"version", 1}, {"points", points}});
 }
 
 bool RestoreState::Has(const std::string& name, const RestoreRecord::Topic& topic) const {
@@ -50,9 +78,8 @@ bool RestoreState::HasUnfinished(const RestoreRecord& record) const {
 }
 
 bool RestoreState::IsAbandoned(const RestoreRecord& record) const {
-  return !HasUnfinished(record) && std::ranges::any_of(record.topics, [this](const auto& entry) {
-    return !entry.second.id.empty() && !Has(entry.first, entry.second);
-  });
+  return !HasUnfinished(record) &&
+         std::ranges::any_of(record.topics, [this](const auto& entry) { return !Has(entry.first, entry.second); });
 }
 
 absl::StatusOr<RestoreState> ReadRestoreState(ClusterZnodes& znodes) {

@@ -15,14 +15,21 @@ namespace synod::cli {
 
 inline constexpr char kRestoresPath[] = "/synod/restores";
 
+// How a topic is being restored. It holds for whichever command goes on with that topic.
+struct RestoreManner {
+  int32_t replication_factor = 0;
+  bool keep_retention = false, groups = false;
+  uint32_t gaps = 0, gaps_crc = 0;  // those that a salvage has left so far
+};
+
 // The topics and points that one command has chosen. It is stored before the first topic is created, and deleted last.
 struct RestoreRecord {
   struct Topic {
     topic_backup::PointName point;
     broker::TopicId id = {};  // empty until all topics are created
+    RestoreManner manner = {};
   };
   std::map<std::string, Topic> topics;  // by the name in the cluster
-  bool salvage = false;
 
   std::string Encode() const;
 };
@@ -36,7 +43,7 @@ struct RestoreState {
   // Whether a restore has created this topic, and it has not been deleted since.
   bool Has(const std::string& name, const RestoreRecord::Topic& topic) const;
   bool HasUnfinished(const RestoreRecord& record) const;
-  // No topic of it is unfinished, and somebody has deleted one.
+  // No topic of it is unfinished, and one was deleted or never created.
   bool IsAbandoned(const RestoreRecord& record) const;
 };
 absl::StatusOr<RestoreState> ReadRestoreState(ClusterZnodes& znodes);

@@ -65,10 +65,14 @@ class HandMadeTopic {
   }
 
   // With a producer it is transactional.
-  HandMadeTopic& Record(int32_t partition, const std::string& value, int64_t producer = -1) {
+  HandMadeTopic& Record(int32_t partition, const std::string& value, int64_t producer = -1, int16_t epoch = 0) {
     const int16_t attributes = producer < 0 ? 0 : BatchHeader::kTransactional;
-    return Add(partition,
-               broker::BatchBuilder({.attributes = attributes, .producer_id = producer}).Add("k", value, 1).Build());
+    BatchHeader header{.attributes = attributes, .producer_id = producer};
+    if (producer >= 0) {
+      header.producer_epoch = epoch;
+      header.base_sequence = sequences_[{producer, epoch}]++;
+    }
+    return Add(partition, broker::BatchBuilder(header).Add("k", value, 1).Build());
   }
   HandMadeTopic& Marker(int64_t producer, bool commit) {
     return Add(0, broker::EncodeMarker({producer, 0, commit}, 1));
@@ -96,6 +100,7 @@ class HandMadeTopic {
   }
 
   ObjectStore* store_;
+  std::map<std::pair<int64_t, int16_t>, int32_t> sequences_;
   std::vector<Piece> pieces_;
   std::string bytes_;
 };
@@ -120,7 +125,10 @@ struct FakeLeaders {
   }
   void Salvage() {
     options.salvage = [this](const std::vector<SalvageGap>& found) {
-      for (const SalvageGap& gap : found) gaps[absl::StrCat(gap.partition, ":", gap.from, "-", gap.to)] = gap;
+      for (const SalvageGap& gap : found) {
+        gaps[absl::StrCat(gap.partition, ":", gap.from, "-", gap.to)] = gap;
+        aborted.insert(gap.aborted_from.begin(), gap.aborted_from.end());
+      }
       return absl::OkStatus();
     };
   }
@@ -128,6 +136,7 @@ struct FakeLeaders {
   RestoreOptions options;
   std::vector<FakeLogs> logs;
   std::map<std::string, SalvageGap> gaps;
+  std::set<int64_t> aborted;
   int calls = 0, failing_call = -1;
   size_t most_batches = 0;  // in one append
 };
@@ -242,6 +251,43 @@ TEST(RestoreAll, ASalvageExposesNoAbortedRecordWhereverItIsInterrupted) {
     EXPECT_EQ(CommittedValues(leaders.logs[0][0]), "abd") << "c follows Y without a marker between them";
     EXPECT_EQ(leaders.gaps.at("0:4-5").aborted_from, (std::vector<int64_t>{2, 3}));
   }
+}
+
+// P11
+TEST(RestoreAll, ASalvageCommitsNoPartOfATransactionAndNamesWhatItAborts) {
+  stores::MemoryStore store;
+  HandMadeTopic topic(&store, 0, 1);
+  topic.Record(0, "a", 4).Marker(4, true).Record(0, "A", 1).Record(0, "B", 2).Record(0, "C", 6).Cut();
+  store.objects.erase(topic.Record(0, "A", 1).Record(0, "D", 3).Marker(6, false).Record(0, "lost").Cut());
+  topic.Record(0, "A", 1).Marker(1, true);     // 9: its middle is lost
+  topic.Record(0, "B", 2).Marker(2, true);     // 11: its first part is aborted
+  topic.Record(0, "D", 3).Marker(3, true);     // 13: it began in the gap
+  topic.Record(0, "b", 4).Marker(4, true);     // the sequence goes on
+  topic.Record(0, "c", 5).Marker(5, true);     // a new producer
+  topic.Record(0, "d", 6, 1).Marker(6, true);  // a new epoch
+  topic.Record(0, "e", 1).Marker(1, true).Record(0, "f", 3).Marker(3, true).Cut();
+  FakeLeaders leaders;
+  leaders.Salvage();
+  ASSERT_EQ(leaders.Restore(&store, {&topic.copy}).value(), kOneRestored);
+  EXPECT_EQ(CommittedValues(leaders.logs[0][0]), "abcdef");
+  EXPECT_EQ(leaders.aborted, (std::set<int64_t>{2, 3, 4, 9, 11, 13}));
+  EXPECT_EQ(leaders.gaps.size(), 1u);
+}
+
+TEST(RestoreAll, AnUnreadableChunkStopsOnlyItsTopicAndIsNoGap) {
+  stores::MemoryStore store;
+  HandMadeTopic hit(&store, 0, 1), other(&store, 1, 1);
+  hit.Record(0, "x").Cut();
+  hit.Record(0, "y").Cut();
+  other.Record(0, "other").Cut();
+  store.failing_call = store.calls;
+  FakeLeaders leaders;
+  leaders.Salvage();
+  ASSERT_EQ(leaders.Restore(&store, {&hit.copy, &other.copy}).value_or(kOneRestored),
+            (std::vector{absl::UnavailableError("injected"), absl::OkStatus()}));
+  EXPECT_EQ(leaders.logs[0][0].end, 0);
+  EXPECT_EQ(leaders.logs[1], other.logs);
+  EXPECT_TRUE(leaders.gaps.empty());
 }
 
 TEST(TopicLivesSearch, FindsDeletionsAndShortLivesWithFewReads) {
