@@ -54,8 +54,22 @@ def test_a_hidden_topic_keeps_its_copy_and_only_a_deleted_one_is_dropped(site, t
     wait(lambda: "acl-hidden" not in site.synod("topic", "list"), "the ACL applies")
     assert "acl-hidden: an ACL hides it" in synod(*backup, code=1)
     assert [(topic["topic"], topic["offsets"]) for topic in listed(tmp_path / "store")["topics"]] == [("acl-hidden", 1), ("acl-plain", 0)]
-    assert "not backed up: acl-hidden" in site.synod("topic", "backup", tmp_path / "new", "--topics", "acl-.*")
-    assert "acl-hidden does not match" in site.synod(*backup[4:], "--exclude", ".*hidden")
+    assert "acl-hidden: an ACL hides it" in synod(*backup[:6], tmp_path / "new", "--topics", "acl-.*", code=1), "it was never visible"
+    site.synod(*backup[4:6], tmp_path / "new", "--topics", "acl-.*", "--exclude", ".*hidden")
+    site.synod("create", "/admin/delete_topics/acl-hidden")
+    wait(lambda: "acl-hidden" not in site.synod("ls", "/brokers/topics"), "the hidden topic is deleted")
+    site.synod(*backup[4:])
+    assert [topic["topic"] for topic in listed(tmp_path / "store")["topics"]] == ["acl-plain"]
+
+
+def test_p6_a_backup_copies_a_topic_again_when_an_object_has_vanished(site, tmp_path):
+    site.create("vanishing")
+    site.produce("vanishing", ["one"])
+    backup = ["topic", "backup", tmp_path, "--topics", "vanishing"]
+    site.synod(*backup)
+    next(tmp_path.glob("chunks/*/*")).unlink()
+    assert "vanishing: an object of its backup is missing" in site.synod(*backup)
+    assert "Verified" in synod("topic", "backup", tmp_path, "--verify")
 
 
 def test_records_that_expire_before_they_are_copied_are_a_loss(site, tmp_path):
@@ -119,6 +133,9 @@ def test_p7_a_running_backup_outlasts_an_outage_and_stops_when_another_site_take
                 assert "Stored" not in log.read_text()
                 bucket.refuse = lambda *_: None
                 wait(lambda: "Stored" in log.read_text(), "it goes on")
+                bucket.refuse = lambda *_: (403, "AccessDenied", "Access Denied")
+                wait(lambda: "AccessDenied" in log.read_text(), "it outlasts a refusal too")
+                bucket.refuse = lambda *_: None
                 second.create("shared", 2)
                 (tmp_path / "second.properties").write_text(re.sub("access.key.id=.*", "access.key.id=second", bucket.settings()))
                 backup[backup.index("--store-config") + 1] = tmp_path / "second.properties"

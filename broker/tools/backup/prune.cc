@@ -77,6 +77,22 @@ absl::Status DeleteGarbage(ObjectStore* store, const std::string& folder, const 
 
 }  // namespace
 
+void Pruning::Expect(const Point& point) {
+  for (const auto* copies : {&point.topics, &point.unfinished}) {
+    for (const auto& [topic, copy] : *copies) {
+      for (const Span& span : copy.spans) expected[{span.writer, span.series}] = {span, 0};
+    }
+  }
+}
+
+std::vector<Span> Pruning::IncompleteSpans() const {
+  std::vector<Span> spans;
+  for (const auto& [series, counted] : expected) {
+    if (counted.second < counted.first.end - counted.first.first) spans.push_back(counted.first);
+  }
+  return spans;
+}
+
 absl::Status Prune(ObjectStore* store, const stores::AgreedTime& now, absl::Duration keep, Pruning* pruning) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<PointName> points, ListPoints(store));
   if (points.empty()) return absl::OkStatus();
@@ -104,9 +120,14 @@ absl::Status Prune(ObjectStore* store, const stores::AgreedTime& now, absl::Dura
     SYNOD_ASSIGN_OR_RETURN(const Point point, ReadPoint(store, name));
     in_use.AddFirstPoint(point);
   }
-  const auto is_unused_chunk = [&in_use](const std::string& name) {
+  const auto is_unused_chunk = [&](const std::string& name) {
     const std::optional<Span> chunk = ParseChunkName(name);
-    return chunk.has_value() && !in_use.Has(*chunk);
+    if (!chunk.has_value()) return false;
+    if (const auto found = pruning->expected.find({chunk->writer, chunk->series}); found != pruning->expected.end()) {
+      auto& [span, seen] = found->second;
+      if (span.first <= chunk->first && chunk->first < span.end && name == span.ChunkName(chunk->first)) ++seen;
+    }
+    return !in_use.Has(*chunk);
   };
   return DeleteGarbage(store, kChunkFolder, *pruning, &pruning->last_chunk, is_unused_chunk,
                        [pruning](const std::string&) { ++pruning->chunks; });

@@ -4,7 +4,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -24,6 +27,12 @@ struct Pruning {
   int64_t first_ms = 0, last_ms = 0;  // of those points
   int64_t kept_from_ms = 0;           // the oldest point that remains; 0: there is none
   std::string last_chunk = "";        // the next call continues after it
+
+  // The pass lists all chunks anyway, so it also checks that those of a point are there (P6).
+  void Expect(const Point& point);
+  // After the pass: the spans of that point that lack a chunk.
+  std::vector<Span> IncompleteSpans() const;
+  std::map<std::pair<std::string, uint64_t>, std::pair<Span, uint64_t>> expected = {};  // and how many were seen
 };
 
 // REQUIRES: `keep` is at least kKeepMin.

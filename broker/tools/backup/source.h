@@ -42,6 +42,7 @@ struct Sample {
 struct Identity {
   std::optional<stores::History> history;    // nullopt: no coordinator of this cluster has answered
   std::vector<stores::ClockReading> clocks;  // at the start of the call; this host's is the first
+  absl::Status outage = {};                  // why the coordinators, which may be this cluster's, have not answered
 };
 
 // Offsets that were deleted before they were copied.

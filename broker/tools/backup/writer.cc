@@ -37,8 +37,13 @@ bool Continues(const Point& point, const Sample& sample) {
 std::string WhyForeign(const Point& point, const Sample& sample, const std::optional<stores::History>& own) {
   if (!point.cluster_id.empty() && point.cluster_id != sample.cluster_id)
     return absl::StrCat("cluster ", point.cluster_id, ", and this is ", sample.cluster_id);
-  if (!point.history.has_value() || (!own.has_value() && Continues(point, sample))) return "";
-  return stores::WhyForeign(*point.history, own);
+  if (point.history.has_value() && own.has_value()) return stores::WhyForeign(*point.history, own);
+  if (Continues(point, sample)) return "";
+  if (point.history.has_value()) return stores::WhyForeign(*point.history, own);
+  // The point does not name its ensemble, as in release 0.4. But one that a restore founded knows when and how.
+  if (!own.has_value() || own->founded_ms == 0) return "";
+  if (own->lineage == own->ensemble) return "a cluster whose records this one lacks, and of which it may be a clone";
+  return point.name.time_ms > own->founded_ms ? "a cluster that has written there since this one was restored" : "";
 }
 
 }  // namespace
@@ -68,6 +73,8 @@ absl::StatusOr<std::vector<PointName>> Writer::Orient(Result* result) {
     SYNOD_ASSIGN_OR_RETURN(points, ListPoints(store_, point_.name.time_ms));
     // If somebody has emptied the store, the chunks that the next point would name are gone too.
     resumes = std::ranges::count(points, point_.name) == 0;
+    if (resumes && points.empty())
+      result->notes.push_back(store_->Where(point_.name.ToString()) + " has vanished; find out what deletes objects");
   }
   if (resumes) {
     SYNOD_ASSIGN_OR_RETURN(points, ListPoints(store_));
@@ -78,6 +85,7 @@ absl::StatusOr<std::vector<PointName>> Writer::Orient(Result* result) {
   time_ = options_.trust_clock ? stores::AgreedTime{identity.clocks.front().time_ms, /*confirmed=*/true}
                                : stores::AgreeOnTime(identity.clocks, newest_ms_);
   history_ = std::move(identity.history);
+  outage_ = std::move(identity.outage);
   if (history_.has_value()) history_->seen_ms = time_.now_ms;
   if (resumes) SYNOD_RETURN_IF_ERROR(Resume(points, result));
   intact_ = true;
@@ -120,16 +128,19 @@ absl::Status Writer::Resume(const std::vector<PointName>& points, Result* result
   return absl::OkStatus();
 }
 
+absl::Status Writer::Refusal(const std::string& why, const Point& point, const Sample& sample) {
+  keep_.reset();
+  if (outage_.ok() || point.cluster_id != sample.cluster_id) return stores::ForeignStoreError(store_->Where(""), why);
+  return absl::UnavailableError(About("the coordinators must confirm that the store is this cluster's", outage_));
+}
+
 absl::Status Writer::CheckWriters(const std::vector<PointName>& others, const Sample& sample) {
   for (auto name = others.rbegin(); name != others.rend() && !options_.take_over; ++name) {
     if (name->writer == name_ || peers_.contains(name->writer)) continue;
     const absl::StatusOr<Point> point = ReadPoint(store_, *name);
     if (absl::IsDataLoss(point.status())) continue;
     SYNOD_RETURN_IF_ERROR(point.status());
-    if (const std::string why = WhyForeign(*point, sample, history_); !why.empty()) {
-      keep_.reset();
-      return stores::ForeignStoreError(store_->Where(""), why);
-    }
+    if (const std::string why = WhyForeign(*point, sample, history_); !why.empty()) return Refusal(why, *point, sample);
     peers_.insert(name->writer);
   }
   return absl::OkStatus();
@@ -143,8 +154,7 @@ absl::Status Writer::CheckOwner(const std::vector<PointName>& others, const Samp
   const bool needs_no_proof = is_own && !history_.has_value() && point_.cluster_id == sample.cluster_id;
   const std::string why = needs_no_proof ? "" : WhyForeign(point_, sample, history_);
   if (why.empty()) return absl::OkStatus();
-  keep_.reset();
-  if (!options_.take_over) return stores::ForeignStoreError(store_->Where(""), why);
+  if (!options_.take_over) return Refusal(why, point_, sample);
   result->notes.push_back(absl::StrCat("taking over ", store_->Where(""), ", which holds backups of ", why,
                                        ". Use --to-time to restore those"));
   point_ = {.name = point_.name, .next_series = point_.next_series, .keep_ms = point_.keep_ms};
@@ -196,7 +206,10 @@ absl::StatusOr<Writer::Result> Writer::Round(absl::Duration limit) {
   uploads_.reset();
   SYNOD_RETURN_IF_ERROR(copied);
   SYNOD_RETURN_IF_ERROR(CompleteRuns(sample));
-  SYNOD_RETURN_IF_ERROR(StorePoint(sample));
+  // If no topic can be read, a point could only drop topics, as while a lost cluster is being rebuilt.
+  const bool is_stuck = result.bytes == 0 && point_.name.time_ms > 0 && point_.unfinished.size() == runs_.size();
+  result.stored = !is_stuck && !(runs_.empty() && point_.topics.empty());
+  if (result.stored) SYNOD_RETURN_IF_ERROR(StorePoint(sample));
   intact_ = true;
   return result;
 }
@@ -221,6 +234,11 @@ absl::Status Writer::Copy(const Sample& sample, int64_t sampled_ms, absl::Durati
 std::deque<Writer::Task> Writer::Plan(const Sample& sample, int64_t sampled_ms, Result* result) {
   std::deque<Task> tasks;
   std::vector<Gap> gaps;
+  const auto lacks_chunks = [this](const TopicCopy& copy) {
+    return std::ranges::any_of(copy.spans, [this](const Span& span) {
+      return lost_series_.contains({span.writer, span.series});
+    });
+  };
   for (const auto& [topic, sampled] : sample.topics) {
     const TopicCopy empty{.id = sampled.id, .began_ms = sampled_ms, .sampled_ms = sampled_ms};
     TopicRun& run = runs_.try_emplace(topic, empty).first->second;
@@ -228,9 +246,13 @@ std::deque<Writer::Task> Writer::Plan(const Sample& sample, int64_t sampled_ms, 
       result->problems.push_back(About(topic, sampled.problem));
       continue;
     }
+    if (point_.topics.contains(topic) && lacks_chunks(point_.topics.at(topic))) point_.topics.erase(topic);
     if (run.copy().id != sampled.id) {
       run = TopicRun(empty);
-    } else if (const std::string why = run.WhyReplace(sampled, sampled_ms, *keep_); !why.empty()) {
+    } else if (const std::string why = lacks_chunks(run.copy())
+                                           ? "an object of its backup is missing, so earlier points lack records"
+                                           : run.WhyReplace(sampled, sampled_ms, *keep_);
+               !why.empty()) {
       result->notes.push_back(absl::StrCat(topic, ": ", why, "; copying it again"));
       TopicCopy again = empty;
       again.groups = run.copy().groups;
@@ -308,7 +330,7 @@ absl::Status Writer::FlushWhatIsFull(TopicRun* run) {
   // A quarter of the memory is left to the uploads, so that several of them overlap with the fetches.
   while (buffered_bytes_ > options_.buffer_bytes / 4 * 3)
     SYNOD_RETURN_IF_ERROR(Flush(&std::ranges::max_element(runs_, {}, buffered)->second));
-  return uploads_->WaitUntilWithin(options_.buffer_bytes - buffered_bytes_);
+  return uploads_->WaitUntilWithin(std::min(options_.buffer_bytes - buffered_bytes_, 2 * options_.chunk_bytes));
 }
 
 absl::Status Writer::CompleteRuns(const Sample& sample) {
@@ -344,7 +366,6 @@ absl::Status Writer::CompleteRuns(const Sample& sample) {
 }
 
 absl::Status Writer::StorePoint(const Sample& sample) {
-  if (runs_.empty() && point_.topics.empty()) return absl::OkStatus();
   // Another cluster may have taken over during the round.
   SYNOD_ASSIGN_OR_RETURN(std::vector<PointName> others, ListPoints(store_, newest_ms_));
   if (!others.empty()) newest_ms_ = others.back().time_ms;

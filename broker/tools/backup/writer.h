@@ -34,7 +34,7 @@ class Writer {
     bool full = false;                                  // copy every topic again
     bool take_over = false;                             // store the first point even if another history wrote last (P7)
     bool trust_clock = false;                           // ask no clock but this host's (P8)
-    size_t chunk_bytes = 16 << 20;
+    size_t chunk_bytes = 8 << 20;
     size_t buffer_bytes = 64 << 20;  // of all topics together, with the chunks that are being stored
     // Called between fetches with the offsets that the round has copied, and those that it set out to. An error ends
     // it.
@@ -42,6 +42,7 @@ class Writer {
   };
   struct Result {
     int64_t bytes = 0;
+    bool stored = false;                // a new point
     bool timed_out = false;             // there is more to copy
     std::vector<std::string> problems;  // why a topic or group has kept its earlier entry
     bool groups_behind = false;         // one of them concerns the groups' offsets
@@ -52,7 +53,7 @@ class Writer {
   Writer(Source* source, ObjectStore* store, const Clock* clock, uint64_t seed, Options options)
       : source_(*source), store_(store), clock_(*clock), random_(seed), options_(std::move(options)) {}
 
-  // Fetches for about `limit` at most. It stores no point while there is no topic.
+  // Fetches for about `limit` at most. It stores no point while there is no topic that it can read.
   absl::StatusOr<Result> Round(absl::Duration limit);
   // REQUIRES: the last Round has succeeded.
   const Point& point() const { return point_; }
@@ -60,6 +61,8 @@ class Writer {
   std::optional<absl::Duration> keep() const { return keep_; }
   // As the last Round has found it, and moved on since.
   stores::AgreedTime time() const;
+  // The store lacks a chunk of that span. The next Round copies its topic again.
+  void OnLostChunk(const Span& span) { lost_series_.emplace(span.writer, span.series); }
   // For tests, between two rounds or two fetches.
   void CheckInvariants() const;
 
@@ -77,6 +80,7 @@ class Writer {
   // FailedPrecondition unless this cluster may continue point_, and the writers of those points are of its history.
   absl::Status CheckOwner(const std::vector<PointName>& others, const Sample& sample, Result* result);
   absl::Status CheckWriters(const std::vector<PointName>& others, const Sample& sample);
+  absl::Status Refusal(const std::string& why, const Point& point, const Sample& sample);
   absl::Status RepairDates(Result* result);
   absl::Status Copy(const Sample& sample, int64_t sampled_ms, absl::Duration limit, Result* result);
   std::deque<Task> Plan(const Sample& sample, int64_t sampled_ms, Result* result);
@@ -101,8 +105,10 @@ class Writer {
   stores::AgreedTime time_;
   absl::Duration time_read_;
   std::optional<stores::History> history_;  // in this round
-  std::set<std::string> peers_;             // other writers of the same history
-  int64_t newest_ms_ = 0;                   // of all points in the store
+  absl::Status outage_;
+  std::set<std::pair<std::string, uint64_t>> lost_series_;
+  std::set<std::string> peers_;  // other writers of the same history
+  int64_t newest_ms_ = 0;        // of all points in the store
   Point point_;
   std::optional<ChunkUploads> uploads_;  // during Copy
   std::map<std::string, TopicRun> runs_;

@@ -33,6 +33,7 @@ using topic_backup::Writer;
 // A long copy stores a point this often, from which it can resume.
 constexpr absl::Duration kBackupRoundMax = absl::Minutes(10);
 constexpr absl::Duration kBackupRetryMin = absl::Milliseconds(500);
+constexpr absl::Duration kBackupConnectPause = absl::Seconds(5);
 constexpr int kPrunesPerKeep = 24;
 // Each turn of pruning begins by listing the points, and needs time beyond that.
 constexpr absl::Duration kPruneTurnMin = absl::Seconds(10);
@@ -52,6 +53,7 @@ class TopicBackup {
               stores::ObjectStore* store, Interrupts* interrupts)
       : env_(*env),
         o_(options),
+        brokers_(*brokers),
         store_(store),
         interrupts_(*interrupts),
         ensemble_(
@@ -73,15 +75,23 @@ class TopicBackup {
       const absl::StatusOr<Writer::Result> result = writer_.Round(std::min(o_.every, kBackupRoundMax));
       bar_.Wipe();
       if (interrupts_.interrupted()) break;
+      point_is_stored_ = result.ok();
       const absl::Status trouble = result.ok() ? Report(*result) : result.status();
       if (o_.follow) Record(trouble);
       if (!result.ok() && !absl::IsUnavailable(result.status())) {
         PruneIfDue().IgnoreError();  // the store may be full
-        if (!o_.follow || !absl::IsResourceExhausted(result.status())) return result.status();
+        if (!MayPass(result.status())) return result.status();
       }
-      if (result.ok() && !result->groups_behind) SYNOD_RETURN_IF_ERROR(WriteMetrics());
-      if (result.ok() && HasCopiedEveryTopic() && !o_.follow && trouble.ok())
-        return IsEmpty() ? absl::NotFoundError("no topic matches --topics " + o_.selection.topics) : PruneIfDue();
+      if (const absl::Status written = result.ok() && !result->groups_behind ? WriteMetrics() : absl::OkStatus();
+          !written.ok()) {
+        if (!o_.follow || !has_stored_) return written;
+        env_.Fail(written);
+      }
+      has_stored_ |= result.ok();
+      if (result.ok() && HasCopiedEveryTopic() && !o_.follow && trouble.ok()) {
+        SYNOD_RETURN_IF_ERROR(IsEmpty() ? NoMatch() : PruneIfDue());
+        if (!std::exchange(found_damage_, false)) return absl::OkStatus();
+      }
       const bool goes_on = result.ok() && result->timed_out;
       troubled_since =
           trouble.ok() || goes_on ? absl::InfiniteDuration() : std::min(troubled_since, clock_.Monotonic());
@@ -103,6 +113,12 @@ class TopicBackup {
 
  private:
   bool IsEmpty() const { return writer_.point().topics.empty() && writer_.point().unfinished.empty(); }
+  absl::Status NoMatch() const { return absl::NotFoundError("no topic matches --topics " + o_.selection.topics); }
+  // A refusal at the start is a mistake of the set-up. Later ones come and go with quotas and policies.
+  bool MayPass(const absl::Status& error) const {
+    return absl::IsUnavailable(error) ||
+           (o_.follow && (absl::IsResourceExhausted(error) || (has_stored_ && absl::IsPermissionDenied(error))));
+  }
   bool Selects(const std::string& topic) const { return selected_.HasTopic(topic) && !excluded_.HasTopic(topic); }
 
   // Whether each topic of the new point has been complete in some round of this run.
@@ -119,23 +135,10 @@ class TopicBackup {
   // Nothing is recorded while the first copy of a topic is under way.
   void Record(const absl::Status& trouble) {
     if (!trouble.ok()) return ensemble_.Record(trouble);
-    if (IsEmpty() && !hidden_.empty()) return ensemble_.Record(absl::PermissionDeniedError("ACLs hide every topic"));
+    const auto is_of_users = [](const auto& entry) { return !entry.first.starts_with("__"); };
+    if (IsEmpty() && std::ranges::any_of(brokers_.metadata().topics, is_of_users)) return ensemble_.Record(NoMatch());
     if (IsEmpty()) return ensemble_.Record(writer_.time().now_ms);
     if (writer_.point().IsCompleteSince(0)) ensemble_.Record(writer_.point().OldestMs());
-  }
-
-  // Each is said once, for as long as it lasts.
-  void WarnOfClocksAndHiddenTopics() {
-    const std::string clocks = writer_.time().warning;
-    if (std::exchange(clock_warning_, clocks) != clocks && !clocks.empty()) Say(env_, "warning", clocks);
-    std::vector<std::string> hidden = ensemble_.HiddenTopics();
-    std::erase_if(hidden, [this](const std::string& topic) {
-      return !Selects(topic) || writer_.point().unfinished.contains(topic);
-    });
-    if (std::exchange(hidden_, hidden) != hidden && !hidden.empty())
-      Say(env_, "warning",
-          "an ACL hides these topics, so they are not backed up: " + SomeNames(hidden) +
-              "; allow Read and DescribeConfigs on them, or use --exclude");
   }
 
   absl::Status OnProgress(int64_t done, int64_t total) {
@@ -151,11 +154,12 @@ class TopicBackup {
   // Returns the round's problems.
   absl::Status Report(const Writer::Result& result) {
     for (const std::string& note : result.notes) Say(env_, "warning", note);
-    WarnOfClocksAndHiddenTopics();
+    const std::string clocks = writer_.time().warning;
+    if (std::exchange(clock_warning_, clocks) != clocks && !clocks.empty()) Say(env_, "warning", clocks);
     const topic_backup::Point& point = writer_.point();
     if (IsEmpty()) {
       if (o_.follow) env_.Notice("no topic matches --topics " + o_.selection.topics);
-    } else if (env_.settings.json) {
+    } else if (result.stored && env_.settings.json) {
       env_.io.out << JsonText({{"kind", "point"},
                                {"point_ms", point.name.time_ms},
                                {"topics", point.topics.size()},
@@ -163,7 +167,7 @@ class TopicBackup {
                                {"bytes", result.bytes},
                                {"oldest_entry_ms", point.OldestMs()}})
                   << std::endl;
-    } else {
+    } else if (result.stored) {
       Say(env_, "point",
           absl::StrCat("Stored the restore point ", WallTime(point.name.time_ms), ": ",
                        Counted(point.topics.size(), "topic"), ", ", HumanBytes(result.bytes), " of new records",
@@ -184,9 +188,16 @@ class TopicBackup {
     const absl::Duration until =
         o_.follow ? clock_.Monotonic() + std::max(std::min(o_.every, kBackupRoundMax) / 2, kPruneTurnMin)
                   : absl::InfiniteDuration();
+    if (pruning_.last_chunk.empty() && point_is_stored_) pruning_.Expect(writer_.point());
     pruning_.stop = [this, until] { return clock_.Monotonic() > until; };
     absl::Status status = PruneAndReport(env_, store_, writer_.time(), *keep, &pruning_);
     if (absl::IsCancelled(status)) return absl::OkStatus();
+    for (const topic_backup::Span& span :
+         status.ok() ? pruning_.IncompleteSpans() : std::vector<topic_backup::Span>()) {
+      writer_.OnLostChunk(span);
+      found_damage_ = true;
+      copied_.clear();
+    }
     pruning_ = {};
     next_prune_ = clock_.Monotonic() + *keep / kPrunesPerKeep;
     return status;
@@ -210,6 +221,7 @@ class TopicBackup {
 
   Environment& env_;
   const TopicBackupOptions& o_;
+  const BrokerConnections& brokers_;
   stores::ObjectStore* const store_;
   Interrupts& interrupts_;
   SystemClock clock_;
@@ -222,7 +234,8 @@ class TopicBackup {
   topic_backup::Pruning pruning_;
   std::set<std::string> copied_;
   std::string clock_warning_;
-  std::vector<std::string> hidden_;
+  bool has_stored_ = false, point_is_stored_ = false;  // in any round, and in the last one
+  bool found_damage_ = false;                          // the last pruning has missed a chunk
 };
 
 int RunTopicBackup(Environment& env, const TopicBackupOptions& o, stores::ObjectStore* store, Interrupts& interrupts) {
@@ -237,7 +250,9 @@ int RunTopicBackup(Environment& env, const TopicBackupOptions& o, stores::Object
       if (const absl::Status pattern = broker::cluster::LinkSelection(selection).status(); !pattern.ok())
         return env.UsageError(std::string(pattern.message()));
     }
-    const BrokerAccess access = o.prune ? BrokerAccess() : ConnectToBrokers(env);
+    BrokerAccess access = o.prune ? BrokerAccess() : ConnectToBrokers(env);
+    while (o.follow && access.code == kExitUnavailable && interrupts.WaitFor(kBackupConnectPause))
+      access = ConnectToBrokers(env);
     if (access.code != kExitOk) return access.code;
     status = o.prune ? PruneTopicBackup(env, o, store)
                      : TopicBackup(&env, o, access.brokers.get(), store, &interrupts).Run();

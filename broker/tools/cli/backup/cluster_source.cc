@@ -25,8 +25,10 @@ absl::StatusOr<kafka::Topics> ClusterSource::FindTopics(const std::set<std::stri
   SYNOD_RETURN_IF_ERROR(brokers_.Refresh());
   kafka::Topics topics = brokers_.metadata().topics;
   std::erase_if(topics, [this](const auto& entry) { return !selects_(entry.first); });
+  // Brokers refuse to tell whether a hidden topic exists. The ensemble tells, also of those that were never visible.
+  const std::optional<std::set<std::string>> existing = ensemble_.Topics();
   std::vector<std::string> unlisted;
-  std::ranges::copy_if(known, std::back_inserter(unlisted),
+  std::ranges::copy_if(existing.has_value() ? *existing : known, std::back_inserter(unlisted),
                        [&](const std::string& name) { return selects_(name) && !topics.contains(name); });
   if (unlisted.empty()) return topics;
   // The list of all topics leaves out those that an ACL hides, and may come from a broker that is behind.
@@ -72,7 +74,7 @@ absl::Status ClusterSource::Describe(const std::string& name, const kafka::Topic
                                      topic_backup::SampledTopic* sampled) {
   if (topic.error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed))
     return absl::PermissionDeniedError(
-        "an ACL hides it, so it keeps its last copy; allow Read and DescribeConfigs on it, or use --exclude");
+        "an ACL hides it, so it is not copied; allow Read and DescribeConfigs on it, or use --exclude");
   if (topic.error_code != 0) return kafka::Refusal("Metadata", topic.error_code);
   if (topic.partitions.empty() || topic.partitions.begin()->first != 0 ||
       topic.partitions.rbegin()->first + 1 != std::ssize(topic.partitions))
@@ -107,9 +109,16 @@ void ClusterSource::ReadGroups(std::set<std::string> unlisted, Sample* sample) {
   }
   // Each was deleted, or has no coordinator now.
   for (const std::string& name : unlisted) {
+    if (ensemble_.LacksGroup(name)) {
+      sample->groups.insert(name);
+      continue;
+    }
     const auto found =
         brokers_.AskAny([&name](auto& to) { return kafka::FindCoordinator(to, kafka::CoordinatorType::kGroup, name); });
     if (!found.ok()) return sample->group_problem.Update(found.status());
+    if (found->error_code == Code(broker::ErrorCode::kGroupAuthorizationFailed))
+      sample->group_problem.Update(absl::PermissionDeniedError(
+          "an ACL hides the group " + name + "; allow Describe on it, or drop it by one backup with --full"));
     sample->group_problem.Update(found->error_code != 0 ? kafka::Refusal("group " + name, found->error_code)
                                                         : ReadGroup(found->id, name, sample));
   }

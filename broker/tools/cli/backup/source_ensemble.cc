@@ -63,6 +63,11 @@ topic_backup::Identity SourceEnsemble::Identify() {
     belongs_ = testimony.history.status();
   }
   answers_ = testimony.history.ok() && belongs_.ok();
+  if (witnesses_ != nullptr && absl::IsUnavailable(testimony.history.status())) {
+    identity.outage = testimony.history.status();
+    // A channel that has failed reconnects only while it is used, so the next round would fail too.
+    witnesses_ = ConnectToWitnesses(env_, /*servers_given=*/true);
+  }
   if (!answers_) return identity;
   identity.history = *std::move(testimony.history);
   identity.history->recorded_ms = recorder_.ReadRecordedMs();
@@ -107,13 +112,17 @@ void SourceEnsemble::ReportGaps(const std::vector<topic_backup::Gap>& gaps) {
   if (!status.ok()) Say(env_, "warning", absl::StrCat("cannot add the gap to the list of losses: ", status.message()));
 }
 
-std::vector<std::string> SourceEnsemble::HiddenTopics() {
-  if (!answers_) return {};
-  const auto listed = env_.Reader()->GetChildren(std::string(broker::cluster::kTopicsPath));
-  if (!listed.ok()) return {};
-  std::vector<std::string> hidden = listed->names;
-  std::erase_if(hidden, [this](const std::string& name) { return brokers_.metadata().topics.contains(name); });
-  return hidden;
+std::optional<std::set<std::string>> SourceEnsemble::Topics() {
+  if (!answers_) return std::nullopt;
+  const auto listed = env_.Reader()->GetChildren(std::string(broker::cluster::kTopicsPath), /*with_stat=*/false,
+                                                 client::ReadStrength::kLinearizable);
+  return listed.ok() ? std::optional(std::set(listed->names.begin(), listed->names.end())) : std::nullopt;
+}
+
+bool SourceEnsemble::LacksGroup(const std::string& group) {
+  if (!answers_) return false;
+  const auto found = env_.Reader()->Exists(broker::cluster::GroupPath(group), client::ReadStrength::kLinearizable);
+  return found.ok() && !found->stat.has_value();
 }
 
 }  // namespace synod::cli

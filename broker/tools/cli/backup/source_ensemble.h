@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,8 +35,9 @@ class SourceEnsemble {
   void RecordStart();
   // For a continuous backup: the store has everything up to that time, or why it has not.
   void Record(const absl::StatusOr<int64_t>& stored_ms);
-  // The topics that the ensemble has and the brokers do not list; none if it cannot be read.
-  std::vector<std::string> HiddenTopics();
+  // No ACL of Kafka hides anything from these. nullopt and false: the ensemble cannot be read.
+  std::optional<std::set<std::string>> Topics();
+  bool LacksGroup(const std::string& group);
 
  private:
   // FailedPrecondition: the brokers belong to other coordinators.
@@ -43,7 +46,7 @@ class SourceEnsemble {
   Environment& env_;
   const BrokerConnections& brokers_;
   const stores::ObjectStore& store_;
-  const std::unique_ptr<client::EnsembleClient> witnesses_;
+  std::unique_ptr<client::EnsembleClient> witnesses_;
   BackupRecorder recorder_;
   std::string ensemble_;  // the one for which `belongs_` was found
   absl::Status belongs_;  // OK: it is the brokers' ensemble

@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/time/clock.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/server/frontdoor/grpc/admin_audit.h"
 #include "coordinator/server/frontdoor/grpc/convert.h"
 #include "coordinator/server/frontdoor/grpc/status_map.h"
@@ -41,7 +41,7 @@ grpc::ServerUnaryReactor* EnsembleService::Status(grpc::CallbackServerContext* c
   reply->set_version(process.version);
   reply->set_storage_id(Hex(process.storage.value()));
   reply->set_uptime_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(process.uptime)));
-  reply->set_time_ms(absl::ToUnixMillis(absl::Now()));
+  reply->set_time_ms(SystemClock().WallMillis());
   reply->set_cpu_us(process.cpu_us);
   reply->set_resident_bytes(process.resident_bytes);
   reply->set_grpc_address(address_);

@@ -66,6 +66,41 @@ TEST(UnattendedBackup, AnotherHistoryIsRefusedUntilItTakesOverAndThenTheFirstIs)
 }
 
 // P7
+TEST(UnattendedBackup, AStoreThatNamesNoEnsembleAdmitsTheOriginalAndItsRebuildButNoRehearsal) {
+  Backups backups;
+  backups.cluster.history.reset();
+  const int64_t before_ms = backups.cluster.TrueMillis();
+  backups.BackUp();
+  const int64_t after_ms = backups.cluster.TrueMillis();
+  EXPECT_THAT(OtherCluster(&backups, stores::History{"new", "new", after_ms}).BackUp().ToString(), HasSubstr("clone"));
+  EXPECT_THAT(OtherCluster(&backups, stores::History{"first", "new", before_ms}).BackUp().ToString(),
+              HasSubstr("since"));
+  const auto objects = backups.store.objects;
+  EXPECT_EQ(OtherCluster(&backups, stores::History{"first", "new", after_ms}).BackUp(), absl::OkStatus());
+  backups.store.objects = objects;
+  backups.cluster.history = {"first", "first", /*founded_ms=*/before_ms};  // by an import
+  EXPECT_THAT(backups.BackUp(backups.NewWriter().get()), IsEmpty());
+}
+
+// P6
+TEST(UnattendedBackup, PruningNoticesEachMissingChunkAndItsTopicIsCopiedAgain) {
+  for (size_t lost = 0, chunks = 1; lost <= chunks; ++lost) {
+    Backups backups;
+    backups.BackUp();
+    const std::vector<std::string> names = backups.store.Names(kChunkFolder);
+    chunks = names.size();
+    if (lost < chunks) backups.store.objects.erase(names[lost]), backups.store.objects[names[lost] + ".tmp-a1B2c3"];
+    Pruning pruning;
+    pruning.Expect(backups.writer->point());
+    ASSERT_EQ(Prune(&backups.store, backups.writer->time(), kTestKeep, &pruning), absl::OkStatus());
+    ASSERT_EQ(pruning.IncompleteSpans().size(), lost < chunks ? 1u : 0u);
+    for (const Span& span : pruning.IncompleteSpans()) backups.writer->OnLostChunk(span);
+    EXPECT_EQ(backups.BackUp().size(), pruning.IncompleteSpans().size());
+    backups.ExpectCurrent();
+  }
+}
+
+// P7
 TEST(UnattendedBackup, ARoundStoresNoPointIfAnotherClusterTookOverMeanwhile) {
   Backups backups;
   backups.BackUp();
@@ -163,6 +198,17 @@ TEST(UnattendedBackup, AHiddenTopicKeepsItsCopyBeyondTheRetentionOfPoints) {
   }
   EXPECT_EQ(backups.Newest().OldestMs(), seen_ms);
   EXPECT_EQ(backups.Newest().topics.at("b").LiveOffsets(), 4);
+}
+
+TEST(UnattendedBackup, TheNewestPointKeepsTheTopicsThatARebuildDeletesOneByOne) {
+  Backups backups;
+  backups.BackUp();
+  for (auto& [name, topic] : backups.cluster.topics) topic.leaderless = {0, 1};
+  for (const char* deleted : {"a", "b"}) {
+    backups.cluster.topics.erase(deleted);
+    backups.BackUp();
+    EXPECT_EQ(backups.Newest().topics.size(), 2u);
+  }
 }
 
 TEST(UnattendedBackup, AGapIsReportedAlsoIfTheTopicIsCopiedAgain) {
