@@ -43,7 +43,8 @@ std::string WhyForeign(const Point& point, const Sample& sample, const std::opti
   // The point does not name its ensemble, as in release 0.4. But one that a restore founded knows when and how.
   if (!own.has_value() || own->founded_ms == 0) return "";
   if (own->lineage == own->ensemble) return "a cluster whose records this one lacks, and of which it may be a clone";
-  return point.name.time_ms > own->founded_ms ? "a cluster that has written there since this one was restored" : "";
+  return point.name.time_ms > own->FoundedAtLatestMs() ? "a cluster that has written there since this one was restored"
+                                                       : "";
 }
 
 }  // namespace
@@ -134,20 +135,26 @@ absl::Status Writer::Refusal(const std::string& why, const Point& point, const S
   return absl::UnavailableError(About("the coordinators must confirm that the store is this cluster's", outage_));
 }
 
-absl::Status Writer::CheckWriters(const std::vector<PointName>& others, const Sample& sample) {
+absl::Status Writer::CheckWriters(const std::vector<PointName>& others, const Sample& sample, Result* result) {
   for (auto name = others.rbegin(); name != others.rend() && !options_.take_over; ++name) {
     if (name->writer == name_ || peers_.contains(name->writer)) continue;
     const absl::StatusOr<Point> point = ReadPoint(store_, *name);
     if (absl::IsDataLoss(point.status())) continue;
     SYNOD_RETURN_IF_ERROR(point.status());
     if (const std::string why = WhyForeign(*point, sample, history_); !why.empty()) return Refusal(why, *point, sample);
+    const auto is_unselected = [&sample](const auto& entry) { return sample.unselected.contains(entry.first); };
+    if (std::ranges::any_of(point->topics, is_unselected)) {
+      result->problems.push_back("a backup of other topics writes to " + store_->Where("") +
+                                 " too, so each point lacks some; give each selection its own store");
+      break;
+    }
     peers_.insert(name->writer);
   }
   return absl::OkStatus();
 }
 
 absl::Status Writer::CheckOwner(const std::vector<PointName>& others, const Sample& sample, Result* result) {
-  SYNOD_RETURN_IF_ERROR(CheckWriters(others, sample));
+  SYNOD_RETURN_IF_ERROR(CheckWriters(others, sample, result));
   // A writer needs no proof that it has stored its own point, but its coordinators may have been exchanged.
   const bool is_own = point_.name.writer == name_;
   if (is_own && point_.history.has_value()) point_.history->recorded_ms = 0;
@@ -209,7 +216,7 @@ absl::StatusOr<Writer::Result> Writer::Round(absl::Duration limit) {
   // If no topic can be read, a point could only drop topics, as while a lost cluster is being rebuilt.
   const bool is_stuck = result.bytes == 0 && point_.name.time_ms > 0 && point_.unfinished.size() == runs_.size();
   result.stored = !is_stuck && !(runs_.empty() && point_.topics.empty());
-  if (result.stored) SYNOD_RETURN_IF_ERROR(StorePoint(sample));
+  if (result.stored) SYNOD_RETURN_IF_ERROR(StorePoint(sample, &result));
   intact_ = true;
   return result;
 }
@@ -365,12 +372,12 @@ absl::Status Writer::CompleteRuns(const Sample& sample) {
   return absl::OkStatus();
 }
 
-absl::Status Writer::StorePoint(const Sample& sample) {
+absl::Status Writer::StorePoint(const Sample& sample, Result* result) {
   // Another cluster may have taken over during the round.
   SYNOD_ASSIGN_OR_RETURN(std::vector<PointName> others, ListPoints(store_, newest_ms_));
   if (!others.empty()) newest_ms_ = others.back().time_ms;
   std::erase_if(others, [this](const PointName& name) { return name <= point_.name; });
-  SYNOD_RETURN_IF_ERROR(CheckWriters(others, sample));
+  SYNOD_RETURN_IF_ERROR(CheckWriters(others, sample, result));
   if (IsIdleTooLong()) return absl::UnavailableError("a round took over an hour, so it is taken again");
   point_.cluster_id = sample.cluster_id;
   if (history_.has_value()) point_.history = history_;

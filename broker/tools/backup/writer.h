@@ -79,7 +79,7 @@ class Writer {
   bool IsIdleTooLong() const;
   // FailedPrecondition unless this cluster may continue point_, and the writers of those points are of its history.
   absl::Status CheckOwner(const std::vector<PointName>& others, const Sample& sample, Result* result);
-  absl::Status CheckWriters(const std::vector<PointName>& others, const Sample& sample);
+  absl::Status CheckWriters(const std::vector<PointName>& others, const Sample& sample, Result* result);
   absl::Status Refusal(const std::string& why, const Point& point, const Sample& sample);
   absl::Status RepairDates(Result* result);
   absl::Status Copy(const Sample& sample, int64_t sampled_ms, absl::Duration limit, Result* result);
@@ -89,7 +89,7 @@ class Writer {
   absl::Status Flush(TopicRun* run);
   absl::Status FlushWhatIsFull(TopicRun* run);
   absl::Status CompleteRuns(const Sample& sample);
-  absl::Status StorePoint(const Sample& sample);
+  absl::Status StorePoint(const Sample& sample, Result* result);
   std::set<std::string> KnownTopics() const;
 
   Source& source_;

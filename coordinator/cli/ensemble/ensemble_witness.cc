@@ -46,7 +46,8 @@ Testimony AskWitnesses(client::EnsembleClient* ensemble, const stores::ObjectSto
     testimony.history = stores::History{
         .lineage = reply.lineage_id().empty() ? reply.ensemble_id() : reply.lineage_id(),
         .ensemble = reply.ensemble_id(),
-        .founded_ms = floor == 0 ? 0 : statemachine::kFloorEpochMs + floor / statemachine::kFloorZxidsPerMs};
+        .founded_ms = floor == 0 ? 0 : statemachine::kFloorEpochMs + floor / statemachine::kFloorZxidsPerMs,
+        .running_ms = static_cast<int64_t>(reply.uptime_ms())};
   }
   if (store_ms.has_value()) testimony.clocks.push_back({"the store", *store_ms});
   return testimony;

@@ -1,10 +1,16 @@
 #include "coordinator/cli/stores/history.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/printable.h"
 
 namespace synod::stores {
+
+int64_t History::FoundedAtLatestMs() const {
+  return seen_ms == 0 ? founded_ms : std::min(founded_ms, seen_ms - running_ms);
+}
 
 std::string History::Encode() const {
   ByteWriter out;
@@ -33,7 +39,7 @@ std::string WhyForeign(const History& stored, const std::optional<History>& own)
     if (own->recorded_ms == 0 || own->recorded_ms >= stored.recorded_ms) return "";
     return theirs + " that this cluster does not know of, so it runs on a copy or an old snapshot of the coordinators";
   }
-  if (stored.seen_ms <= own->founded_ms) return "";
+  if (stored.seen_ms <= own->FoundedAtLatestMs()) return "";
   if (stored.founded_ms > own->founded_ms)
     return absl::StrCat(theirs, ", which was restored to replace this one, ", own->ensemble);
   return absl::StrCat(theirs, ", which has written there since this one, ", own->ensemble, ", was restored");

@@ -16,7 +16,10 @@ struct History {
   int64_t founded_ms = 0;         // when a restore or recovery created the ensemble; 0: none did
   int64_t seen_ms = 0;            // when it last answered the backup
   int64_t recorded_ms = 0;        // the last success that it has recorded for this store; 0: none, or unknown
+  int64_t running_ms = 0;         // the uptime of the coordinator that answered; it is not encoded
 
+  // founded_ms is too late after a restore with --min-zxid or with a clock that is ahead.
+  int64_t FoundedAtLatestMs() const;
   std::string Encode() const;
   // It ignores what later releases append. DataLoss if malformed.
   static absl::StatusOr<History> Decode(std::string_view bytes);

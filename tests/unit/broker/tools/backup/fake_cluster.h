@@ -91,7 +91,7 @@ class FakeCluster final : public Source, public Clock {
   void ReportGaps(const std::vector<Gap>& found) override { gaps.insert(gaps.end(), found.begin(), found.end()); }
   absl::StatusOr<Sample> TakeSample(const std::set<std::string>& known, const std::set<std::string>& groups) override {
     if (on_sample != nullptr) on_sample();
-    Sample sample{.cluster_id = cluster_id, .group_problem = group_problem};
+    Sample sample{.cluster_id = cluster_id, .unselected = unselected, .group_problem = group_problem};
     if (group_problem.ok()) sample.groups = groups;
     for (const auto& [name, topic] : topics) {
       if (topic.hidden && known.contains(name)) sample.topics[name].problem = absl::PermissionDeniedError("hidden");
@@ -132,6 +132,7 @@ class FakeCluster final : public Source, public Clock {
   std::optional<stores::History> history = stores::History{"first", "first"};
   std::vector<absl::Duration> clock_errors = {{}, {}};  // of the backup's host, and of the other witnesses
   std::vector<Gap> gaps;
+  std::set<std::string> unselected;
   std::map<std::string, FakeTopic> topics;
   absl::Status group_problem;
   std::function<void()> on_fetch, on_sample;

@@ -37,13 +37,16 @@ struct OtherCluster {
 
 // P7
 TEST(UnattendedBackup, AnotherHistoryIsRefusedUntilItTakesOverAndThenTheFirstIs) {
-  for (const char* kind : {"clone", "clone without coordinators", "second site", "rehearsal", "copy of the disks"}) {
+  for (const char* kind : {"clone", "clone without coordinators", "second site", "rehearsal",
+                           "rehearsal with a fast clock", "copy of the disks"}) {
     SCOPED_TRACE(kind);
     const std::string_view is = kind;
     Backups backups;
     backups.BackUp();
     stores::History history{"other", "other"};
     if (is == "rehearsal") history = {"first", "second", backups.cluster.TrueMillis()};
+    if (is == "rehearsal with a fast clock")
+      history = {"first", "second", backups.cluster.TrueMillis() + 3'600'000, 0, 0, /*running_ms=*/60'000};
     if (is == "copy of the disks") history = {"first", "first", 0, 0, /*recorded_ms=*/5};
     backups.cluster.history->recorded_ms = 6;
     backups.BackUp();
@@ -209,6 +212,15 @@ TEST(UnattendedBackup, TheNewestPointKeepsTheTopicsThatARebuildDeletesOneByOne) 
     backups.BackUp();
     EXPECT_EQ(backups.Newest().topics.size(), 2u);
   }
+}
+
+TEST(UnattendedBackup, AnotherSelectionInTheSameStoreIsAProblem) {
+  Backups backups;
+  const std::unique_ptr<Writer> other = backups.NewWriter();
+  for (Writer* writer : {backups.writer.get(), other.get()}) backups.BackUp(writer);
+  backups.cluster.topics.erase("b");
+  backups.cluster.unselected = {"b"};
+  EXPECT_THAT(backups.BackUp(), Contains(HasSubstr("give each selection its own store")));
 }
 
 TEST(UnattendedBackup, AGapIsReportedAlsoIfTheTopicIsCopiedAgain) {
