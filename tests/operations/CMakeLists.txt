@@ -12,6 +12,7 @@ set(undelete_options PROGRAMS kafka_driver INPUTS scripts/cluster.sh broker/prot
 set(unattended_backup_options PROGRAMS kafka_driver wall_clock INPUTS scripts/cluster.sh)
 set(rebuild_options LABELS root helm PROGRAMS kafka_driver wall_clock INPUTS docs/runbooks.md docs/topic_backup.md scripts/garage.sh
   docs/security.md docs/cli.md scripts/packaging/config)
+set(backup_health_options INPUTS coordinator/server/console/openapi.yaml broker/protocol/messages.txt)
 set(archive_bucket_options PROGRAMS wall_clock)
 set(outages_options TIMEOUT 2400 SHARE SYNOD_OUTAGES=3 INPUTS broker/protocol/messages.txt)
 set(outdated_disk_options SHARE SYNOD_OUTDATED_STEP=7)
