@@ -58,7 +58,7 @@ absl::Status DeleteGarbage(ObjectStore* store, const std::string& folder, const 
     name.ok() ? deleted(*name) : failure.Update(name.status());
   };
   std::string visited = *last;
-  const absl::Status listed = store->ListAfter(folder, *last, [&](const std::string& name) {
+  absl::Status listed = store->ListAfter(folder, *last, [&](const std::string& name) {
     if (pruning.stop()) return absl::CancelledError("pruning is not finished");
     visited = name;
     if (!is_garbage(name)) return absl::OkStatus();

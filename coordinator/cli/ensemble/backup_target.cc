@@ -61,7 +61,7 @@ absl::Status BackupTarget::PrepareChain() {
 }
 
 absl::Status BackupTarget::Admit(const stores::History& own) {
-  const absl::Status status = uploader_ ? uploader_->Admit(own) : AdmitToDirectory(own);
+  absl::Status status = uploader_ ? uploader_->Admit(own) : AdmitToDirectory(own);
   refused_ = absl::IsFailedPrecondition(status);
   if (status.ok()) admitted_ = own.ensemble;
   return status;
@@ -143,7 +143,7 @@ absl::Status BackupTarget::SetOtherLineagesAside(EnsembleId lineage) {
 }
 
 absl::Status BackupTarget::Upload(int64_t seen_ms) {
-  const absl::Status status = uploader_->Upload(seen_ms, clock_.Now());
+  absl::Status status = uploader_->Upload(seen_ms, clock_.Now());
   upload_bar_.reset();
   if (unstored_ && (status.ok() || !std::exchange(failure_counted_, true)))
     client_.ReportUpload(*unstored_, status.ok());

@@ -5,7 +5,7 @@
 namespace synod::cli {
 
 client::Error RootClient::Call(absl::FunctionRef<client::Error(client::BlockingClient&)> call) {
-  const client::Error error = CallAt(env_->settings.servers.substr(0, env_->settings.servers.find('/')), call);
+  client::Error error = CallAt(env_->settings.servers.substr(0, env_->settings.servers.find('/')), call);
   if (error.code != client::ErrorCode::kNoAuth && error.code != client::ErrorCode::kAuthFailed) return error;
   for (const std::string& address : env_->Addresses()) {
     if (CallAt(address, call).ok()) return {};

@@ -82,7 +82,7 @@ class TopicBackup {
         PruneIfDue().IgnoreError();  // the store may be full
         if (!MayPass(result.status())) return result.status();
       }
-      if (const absl::Status written = result.ok() && !result->groups_behind ? WriteMetrics() : absl::OkStatus();
+      if (absl::Status written = result.ok() && !result->groups_behind ? WriteMetrics() : absl::OkStatus();
           !written.ok()) {
         if (!o_.follow || !has_stored_) return written;
         env_.Fail(written);

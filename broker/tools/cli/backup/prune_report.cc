@@ -44,7 +44,7 @@ absl::Status PruneAndReport(Environment& env, stores::ObjectStore* store, const 
     bar.Advance(1);
     return env.interrupted() || stop();
   };
-  const absl::Status status = topic_backup::Prune(store, now, keep, pruning);
+  absl::Status status = topic_backup::Prune(store, now, keep, pruning);
   pruning->stop = stop;
   bar.Wipe();
   if (absl::IsCancelled(status) && !env.interrupted()) return status;

@@ -163,7 +163,7 @@ class RestoreChecks {
     for (const std::string& parent : parents) {
       const std::string child = parent + "/probe";
       const client::CreateOptions if_missing{.on_existing = client::OnExisting::kKeep};
-      const absl::Status status = znodes.Commit(
+      absl::Status status = znodes.Commit(
           {client::Operation::Create(parent, "", if_missing),
            client::Operation::Create(child, parent == kRestoresPath ? plan_.Record().Encode() : "", if_missing),
            client::Operation::Delete(child), client::Operation::Check(std::string(cluster::kClusterIdPath), INT32_MAX)},

@@ -275,7 +275,7 @@ class TopicRestore {
 
   // Pruning deletes a point before its chunks, so this tells it from damage.
   absl::Status CheckPointOf(const RestoredTopic& topic) {
-    const absl::Status status = store_->Get(topic.point.ToString(), /*tail=*/1).status();
+    absl::Status status = store_->Get(topic.point.ToString(), /*tail=*/1).status();
     if (!absl::IsNotFound(status)) return status;
     point_is_gone_ = true;
     return PointIsGone(o_, topic.name, topic.point.time_ms);
