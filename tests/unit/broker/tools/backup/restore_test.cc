@@ -79,7 +79,7 @@ class HandMadeTopic {
   }
   // Returns the chunk's name.
   std::string Cut() {
-    const std::string name = copy.spans[0].ChunkName(copy.spans[0].end++);
+    std::string name = copy.spans[0].ChunkName(copy.spans[0].end++);
     FinishChunk(name, std::exchange(pieces_, {}), &bytes_);
     EXPECT_EQ(store_->Put(name, std::exchange(bytes_, "")), absl::OkStatus());
     return name;
@@ -211,8 +211,8 @@ TEST(RestoreAll, ADamagedChunkStopsOnlyItsTopicAndASalvageLacksOnlyItsRecords) {
     SCOPED_TRACE(lost);
     CountingStore store;
     HandMadeTopic hit(&store, 0, 2), other(&store, 1, 1);
-    std::vector<std::string> names;
-    for (int i = 0; i < 3; ++i) names.push_back(hit.Record(0, "x").Record(0, "y").Record(1, "z").Cut());
+    std::vector<std::string> names(3);
+    for (std::string& name : names) name = hit.Record(0, "x").Record(0, "y").Record(1, "z").Cut();
     other.Record(0, "other").Cut();
     store.memory.objects[names[lost]][70] ^= 1;
     FakeLeaders leaders;

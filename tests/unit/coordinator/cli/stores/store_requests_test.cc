@@ -51,7 +51,7 @@ struct FlakyStore final : ObjectStore {
 class RetriesTest : public ::testing::Test {
  protected:
   // Attempts fail with `failure_` while `failing` says so.
-  std::unique_ptr<ObjectStore> Open(absl::Duration retry_for, std::function<bool()> failing) {
+  std::unique_ptr<ObjectStore> Open(absl::Duration retry_for, const std::function<bool()>& failing) {
     auto store = std::make_unique<FlakyStore>();
     store->fail = [this, failing] {
       ++attempts_;

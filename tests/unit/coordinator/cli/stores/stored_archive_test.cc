@@ -101,14 +101,13 @@ class StoredArchiveTest : public ::testing::Test {
   std::unique_ptr<Writer> Start(ArchivedEnsemble* ensemble, bool take_over = false) {
     // The ids fall, so that names do not sort by age.
     const std::string spool = absl::StrCat(root_, "/spool-", --id_);
-    return std::unique_ptr<Writer>(
-        new Writer{ensemble, *backup::ArchiveWriter::Open(&fs_, spool),
-                   ArchiveUploader(&fs_, &bucket_,
-                                   {.directory = spool,
-                                    .id = id_,
-                                    .take_over = take_over,
-                                    .read_recorded_ms = [=] { return ensemble->recorded_ms; },
-                                    .part_bytes = 64})});
+    return std::make_unique<Writer>(ensemble, *backup::ArchiveWriter::Open(&fs_, spool),
+                                    ArchiveUploader(&fs_, &bucket_,
+                                                    {.directory = spool,
+                                                     .id = id_,
+                                                     .take_over = take_over,
+                                                     .read_recorded_ms = [=] { return ensemble->recorded_ms; },
+                                                     .part_bytes = 64}));
   }
 
   // The state is always empty: what counts here is how far the log reaches.
