@@ -28,7 +28,7 @@
 #       measures the console's pages in Chromium, and the latency of the ensemble's writes during a search of a topic
 #   scripts/bench.sh links [--rows LIST] [--megabytes N] [--rounds N] [--help]
 #       compares a link's first copy from Apache Kafka with MirrorMaker's, and measures its lag and idle cost
-#   scripts/bench.sh topic_backup [--rows LIST] [--megabytes N] [--baseline PROGRAM] [--help]
+#   scripts/bench.sh topic_backup [--rows LIST] [--megabytes N] [--partitions N] [--baseline PROGRAM] [--help]
 #       compares a backup of a topic with a consumer and a restore with a producer, also encrypted; measures their memory, their effect on latency, and their time with a slow bucket
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
 set -euo pipefail
