@@ -299,7 +299,7 @@ class StormyRun {
       if (random_.OneIn(3)) Restore();
     }
     weather_ = {};
-    EXPECT_THAT(backups_.BackUp(writer_.get()), testing::Each(testing::Not(HasSubstr("--take-over"))));
+    EXPECT_THAT(backups_.BackUp(writer_.get()), ::testing::Each(::testing::Not(HasSubstr("--take-over"))));
     backups_.ExpectCurrent();
   }
 
