@@ -32,7 +32,8 @@ Features SupportedFeatures(const std::vector<std::string>& held_back) {
   Features features = {
       std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature),     std::string(kConsumerGroupsFeature),
       std::string(kLogDirsFeature),      std::string(kLogComparisonFeature),    std::string(kTopicLinksFeature),
-      std::string(kUndeleteFeature),     std::string(kEligibleReplicasFeature), std::string(kKeptOffsetsFeature)};
+      std::string(kUndeleteFeature),     std::string(kEligibleReplicasFeature), std::string(kKeptOffsetsFeature),
+      std::string(kLinkChangesFeature),  std::string(kAclRangesFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

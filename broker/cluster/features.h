@@ -22,6 +22,10 @@ inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
 // Topics may follow those of another cluster (C1).
 inline constexpr std::string_view kTopicLinksFeature = "topic.links";
+// A link can be paused and can exclude names, a partition can be copied again, and copied offsets are marked (C3, C6).
+inline constexpr std::string_view kLinkChangesFeature = "link.changes";
+// The host of an ACL may be an address range (KIP-1276).
+inline constexpr std::string_view kAclRangesFeature = "acl.ranges";
 // The replicas of a deleted topic are kept for a while (B30).
 inline constexpr std::string_view kUndeleteFeature = "topic.undelete";
 // Every replica reports its log for an election, and a leader commits nothing while others are eligible (B31).

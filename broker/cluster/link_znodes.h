@@ -23,6 +23,9 @@ struct Link {
   std::string source_cluster;  // its id
   std::string topics;          // regular expressions
   std::string groups;
+  // Regular expressions for names that the two above match, and that are not copied.
+  std::vector<std::string> excluded_topics = {}, excluded_groups = {};
+  bool paused = false;  // nothing is copied
   bool acls = false;
   bool ended = false;              // it was promoted as a whole, so it adds no topics and copies no ACLs
   int32_t replication_factor = 0;  // 0: the source's, as far as there are brokers

@@ -38,7 +38,7 @@ struct LinkCommand {
 
 absl::Status CreateLink(LinkCommand& command);    // create.cc
 absl::Status PromoteLink(LinkCommand& command);   // promote.cc
-absl::Status FailOverLink(LinkCommand& command);  // promote.cc
+absl::Status FailOverLink(LinkCommand& command);  // failover.cc
 absl::Status RewindLink(LinkCommand& command);    // rewind.cc
 
 }  // namespace synod::cli

@@ -1,19 +1,16 @@
-// link promote and link failover: make linked topics writable, with and without the source (C5 to C7).
+// link promote: fences the source, waits until both clusters are equal, and makes the topics writable (C5 to C7).
 #include <algorithm>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
-#include "broker/model/topic_settings.h"
-#include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/kafka_acls.h"
 #include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/fence.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
+#include "broker/tools/cli/links/writable.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -23,62 +20,6 @@ namespace cluster = broker::cluster;
 
 constexpr absl::Duration kPromotionPoll = absl::Milliseconds(250);
 constexpr absl::Duration kPromotionProgress = absl::Seconds(2);
-
-absl::Status CheckProducerIds(LinkCommand& command, const std::vector<TopicPartition>& partitions) {
-  SYNOD_ASSIGN_OR_RETURN(const auto low, command.store.Get(cluster::kLowProducerIdsPath));
-  if (!low.has_value() || command.options.producers_restarted) return absl::OkStatus();
-  const int64_t limit = cluster::DecodeNumber(low->data.value_or("")).value_or(INT64_MAX);
-  const auto producers = ProducersOf(*command.local, partitions);
-  if (!producers.ok())
-    return absl::UnavailableError(absl::StrCat("cannot check the copied producer ids (", producers.status().message(),
-                                               "); see --producers-restarted"));
-  for (const PartitionProducer& producer : *producers) {
-    if (producer.id >= limit) continue;
-    return absl::FailedPreconditionError(absl::StrCat(
-        producer.partition.ToString(), " has records of producer id ", producer.id,
-        ", which this cluster may have given out before release 0.4. Restart its "
-        "producers that have run since then and will write to these topics, and add --producers-restarted"));
-  }
-  return absl::OkStatus();
-}
-
-// It is a fence that the link does not know as its own. Without the right to list ACLs, nothing is said.
-void WarnOfCopiedFences(LinkCommand& command, const std::vector<std::string>& topics) {
-  const auto acls = ListKafkaAcls(*command.local, FenceAclOf(std::nullopt));
-  std::vector<std::string> fenced;
-  for (const KafkaAcl& acl : acls.value_or(std::vector<KafkaAcl>())) {
-    if (std::ranges::binary_search(topics, *acl.name)) fenced.push_back(*acl.name);
-  }
-  if (fenced.empty()) return;
-  command.Say("warning", "an ACL here denies Write to User:* on " + SomeNames(fenced) +
-                             "; remove it with `synod acl`, and also at the source while a link copies its ACLs");
-}
-
-absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends,
-                          const std::optional<cluster::Loss>& loss = std::nullopt) {
-  const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
-    if (loss.has_value() && topic->name == topics.front()) AddAcceptedLoss(*loss, more);
-    topic->promoted = true;
-    topic->partitions.clear();
-    for (auto end = ends.lower_bound({topic->name, 0}); end != ends.end() && end->first.topic == topic->name; ++end)
-      topic->partitions[end->first.partition].promoted_at = end->second;
-    if (topic->since_ms > 0) return absl::OkStatus();
-    // An attached topic may still have the fence from its time as a source.
-    const std::string path = cluster::TopicConfigPath(topic->name);
-    SYNOD_ASSIGN_OR_RETURN(const auto node, command.store.Get(path));
-    auto settings = cluster::SalvageConfig(node.has_value() ? node->data.value_or("") : "");
-    if (settings.erase(broker::kReadOnlySetting) > 0)
-      more->push_back(client::Operation::Set(path, cluster::EncodeConfig(settings), node->stat.version));
-    return absl::OkStatus();
-  };
-  const bool whole = command.options.topics.empty();
-  SYNOD_RETURN_IF_ERROR(command.store.Change(command.options.name, topics, promote,
-                                             [whole](cluster::Link* link) { link->ended |= whole; }));
-  command.Say("done",
-              topics.empty() ? "No topic is left to promote." : "Now writable here: " + SomeNames(topics) + ".");
-  WarnOfCopiedFences(command, topics);
-  return absl::OkStatus();
-}
 
 // It keeps nothing but the fence and its record, so it can be interrupted and run again.
 class Promotion {
@@ -358,48 +299,6 @@ absl::Status PromoteLink(LinkCommand& command) {
   SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
   SYNOD_ASSIGN_OR_RETURN(std::vector<std::string> topics, link.Select(command.options.topics));
   return Promotion(&command, std::move(link), std::move(topics)).Run();
-}
-
-absl::Status FailOverLink(LinkCommand& command) {
-  SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> topics, link.Select(command.options.topics));
-  const std::vector<TopicPartition> partitions = PartitionsOfTopics(*command.local, topics);
-  command.Say("plan", absl::StrCat("Topics: ", SomeNames(topics), " (", partitions.size(), " partitions)"));
-  for (const std::string& name : topics) {
-    const auto stale = [](const auto& entry) { return entry.second.stale; };
-    if (!command.options.force && std::ranges::any_of(link.topics.at(name).partitions, stale))
-      return absl::FailedPreconditionError(
-          "topic " + name + " is stale, so it may hold keys that the source has deleted; add --force to accept that");
-    if (!link.report.lagging.contains(name)) continue;
-    const cluster::LinkLag& lag = link.report.lagging.at(name);
-    command.Say("warning", absl::StrCat(name, " lacks at least ", Grouped(lag.records),
-                                        " records, and has not been complete for at least ", lag.seconds, " s"));
-  }
-  SYNOD_RETURN_IF_ERROR(CheckProducerIds(command, partitions));
-  // A failover must work while brokers are down here too.
-  for (const PartitionProducer& producer :
-       ProducersOf(*command.local, partitions).value_or(std::vector<PartitionProducer>())) {
-    if (producer.open_from < 0) continue;
-    command.Say("warning", absl::StrCat(producer.partition.ToString(), ": the transaction of producer ", producer.id,
-                                        " from offset ", producer.open_from, " will be aborted"));
-  }
-  command.Say("plan",
-              "Records that were not copied are lost, and a transaction can be committed in one partition and aborted "
-              "in another.");
-  if (!command.options.execute) {
-    command.Say("plan", "Nothing was changed; add --execute to do this.");
-    return absl::OkStatus();
-  }
-  Offsets ends;
-  for (const auto& [leader, led] : command.local->ByLeader(partitions))
-    ends.merge(OffsetsFromLeaders(*command.local, led, kafka::kLatest).value_or(kafka::ListedOffsets()).offsets);
-  cluster::Loss loss{.kind = cluster::kFailoverLoss,
-                     .reason = absl::StrCat("`synod link failover` gave up the records that link ", link.name,
-                                            " had not copied; at its last report it was ", link.report.lag.records,
-                                            " records behind")};
-  for (const TopicPartition& partition : partitions)
-    loss.Add({partition, ends.contains(partition) ? ends.at(partition) : -1});
-  return MakeWritable(command, topics, ends, loss);
 }
 
 }  // namespace synod::cli

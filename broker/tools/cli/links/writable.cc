@@ -1,0 +1,77 @@
+#include "broker/tools/cli/links/writable.h"
+
+#include <algorithm>
+
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/model/topic_settings.h"
+#include "broker/tools/cli/accepted_loss.h"
+#include "broker/tools/cli/kafka_acls.h"
+#include "broker/tools/cli/links/fence.h"
+#include "broker/tools/cli/links/queries.h"
+#include "coordinator/base/status_macros.h"
+
+namespace synod::cli {
+namespace {
+
+namespace cluster = broker::cluster;
+
+// It is a fence that the link does not know as its own. Without the right to list ACLs, nothing is said.
+void WarnOfCopiedFences(LinkCommand& command, const std::vector<std::string>& topics) {
+  const auto acls = ListKafkaAcls(*command.local, FenceAclOf(std::nullopt));
+  std::vector<std::string> fenced;
+  for (const KafkaAcl& acl : acls.value_or(std::vector<KafkaAcl>())) {
+    if (std::ranges::binary_search(topics, *acl.name)) fenced.push_back(*acl.name);
+  }
+  if (fenced.empty()) return;
+  command.Say("warning", "an ACL here denies Write to User:* on " + SomeNames(fenced) +
+                             "; remove it with `synod acl`, and also at the source while a link copies its ACLs");
+}
+
+}  // namespace
+
+absl::Status CheckProducerIds(LinkCommand& command, const std::vector<TopicPartition>& partitions) {
+  SYNOD_ASSIGN_OR_RETURN(const auto low, command.store.Get(cluster::kLowProducerIdsPath));
+  if (!low.has_value() || command.options.producers_restarted) return absl::OkStatus();
+  const int64_t limit = cluster::DecodeNumber(low->data.value_or("")).value_or(INT64_MAX);
+  const auto producers = ProducersOf(*command.local, partitions);
+  if (!producers.ok())
+    return absl::UnavailableError(absl::StrCat("cannot check the copied producer ids (", producers.status().message(),
+                                               "); see --producers-restarted"));
+  for (const PartitionProducer& producer : *producers) {
+    if (producer.id >= limit) continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        producer.partition.ToString(), " has records of producer id ", producer.id,
+        ", which this cluster may have given out before release 0.4. Restart its "
+        "producers that have run since then and will write to these topics, and add --producers-restarted"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends,
+                          const std::optional<cluster::Loss>& loss) {
+  const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
+    if (loss.has_value() && topic->name == topics.front()) AddAcceptedLoss(*loss, more);
+    topic->promoted = true;
+    topic->partitions.clear();
+    for (auto end = ends.lower_bound({topic->name, 0}); end != ends.end() && end->first.topic == topic->name; ++end)
+      topic->partitions[end->first.partition].promoted_at = end->second;
+    if (topic->since_ms > 0) return absl::OkStatus();
+    // An attached topic may still have the fence from its time as a source.
+    const std::string path = cluster::TopicConfigPath(topic->name);
+    SYNOD_ASSIGN_OR_RETURN(const auto node, command.store.Get(path));
+    auto settings = cluster::SalvageConfig(node.has_value() ? node->data.value_or("") : "");
+    if (settings.erase(broker::kReadOnlySetting) > 0)
+      more->push_back(client::Operation::Set(path, cluster::EncodeConfig(settings), node->stat.version));
+    return absl::OkStatus();
+  };
+  const bool whole = command.options.topics.empty();
+  SYNOD_RETURN_IF_ERROR(command.store.Change(command.options.name, topics, promote,
+                                             [whole](cluster::Link* link) { link->ended |= whole; }));
+  command.Say("done",
+              topics.empty() ? "No topic is left to promote." : "Now writable here: " + SomeNames(topics) + ".");
+  WarnOfCopiedFences(command, topics);
+  return absl::OkStatus();
+}
+
+}  // namespace synod::cli
