@@ -4,7 +4,8 @@
 #   scripts/cluster.sh up [--servers 3|5] [--brokers N] [--secure] [--data DIR] [--base-port P] [--set KEY=VALUE]... [--broker-set KEY=VALUE]...
 #                                                     start the processes that are not running and wait until they are ready; --set
 #                                                     adds a line to the zoo.cfg of a new cluster, --broker-set to the
-#                                                     server.properties of new brokers; a higher --brokers adds brokers to a cluster;
+#                                                     server.properties of new brokers, with {id} for the broker's number;
+#                                                     a higher --brokers adds brokers to a cluster;
 #                                                     --secure gives a new cluster certificates, TLS on every port, ACLs and audit logs
 #   scripts/cluster.sh status          [--data DIR]   print each process's role and addresses
 #   scripts/cluster.sh kill ID [SIGNAL] [--data DIR]  send a signal (default KILL); STOP pauses, CONT resumes, TERM shuts down gracefully
@@ -284,7 +285,7 @@ write_broker_config() {
     echo "log.dirs=$dir/data"
     echo "default.replication.factor=$((brokers < 3 ? brokers : 3))"
     echo "synod.admin.port=$(broker_admin_port "$id")"
-    ((${#broker_settings[@]} == 0)) || printf '%s\n' "${broker_settings[@]}"
+    ((${#broker_settings[@]} == 0)) || printf '%s\n' "${broker_settings[@]//"{id}"/$id}"
   } >"$(config_of "broker-$id")"
 }
 

@@ -8,6 +8,7 @@ from tests.harness.apache_kafka import KAFKA, KraftCluster, server_class_path
 from tests.harness.brokers import Brokers
 from tests.harness.drivers import Kcat
 from tests.harness.java import JAVA
+from tests.harness.proxy import Proxy
 from tests.harness.report import equal, eventually
 from tests.harness.servers import write_config
 
@@ -46,19 +47,37 @@ class Cluster:
 
 
 class SynodSite(Brokers, Cluster):
-    def __init__(self, directory, base_port, brokers=3, settings=None):
+    """If it is `distant`, broker N listens on P+6960+N, and has a second listener that is advertised through one of `proxies`. They begin
+    with a round trip of 100 ms. Only those who are given `far_bootstrap()` use them. P must then be a multiple of 10."""
+
+    def __init__(self, directory, base_port, brokers=3, settings=None, distant=False):
         self.links = Path(f"{directory}-links")
         self.links.mkdir(parents=True)
+        self.distant, self.proxies = distant, []
+        near, far, proxied = (f"127.0.0.1:{(base_port + offset) // 10}{{id}}" for offset in (6960, 6930, 6940))
+        listeners = {"listeners": f"PLAINTEXT://{near},FAR://{far}", "advertised.listeners": f"PLAINTEXT://{near},FAR://{proxied}",
+                     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT"}
         super().__init__(directory, base_port, 1, brokers, broker_settings={
-            "synod.link.config.dir": self.links, "auto.create.topics.enable": "false", **(settings or {})})
+            "synod.link.config.dir": self.links, "auto.create.topics.enable": "false", **(listeners if distant else {}), **(settings or {})})
+
+    def broker_host(self, broker):
+        return f"127.0.0.1:{self.base_port + 6960 + broker}" if self.distant else super().broker_host(broker)
+
+    def far_bootstrap(self):
+        return ",".join(proxy.address for proxy in self.proxies)
 
     def __enter__(self):
+        for broker in self.broker_ids() if self.distant else ():
+            self.proxies.append(Proxy(self.base_port + 6940 + broker, self.base_port + 6930 + broker))
+            self.proxies[-1].set_round_trip(0.1)
         self.up()
         wait(lambda: "topic.links" in self.synod("get", "/synod/features", code=None), "links are enabled")
         return self
 
     def __exit__(self, *_):
         self.down()
+        while self.proxies:
+            self.proxies.pop().close()
 
     def synod(self, *words, code=0):
         return synod("--servers", self.hosts(), "--timeout", "30s", *words, code=code)
