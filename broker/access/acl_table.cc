@@ -21,7 +21,7 @@ void AclTable::Set(const ResourcePattern& resource, const std::optional<AclEntri
   rules = {{}, !entries.has_value()};
   if (!entries.has_value()) return;
   for (const AclEntry& entry : *entries)
-    rules.sorted.push_back({entry, CanonicalAddress(entry.host).value_or(entry.host)});
+    rules.sorted.push_back({entry, CanonicalAddress(entry.host).value_or(entry.host), AddressRange::Parse(entry.host)});
   size_ += entries->size();
   if (entries->empty()) by_name.erase(resource.name);
 }
@@ -30,14 +30,26 @@ void AclTable::SetComplete(bool complete) {
   if (std::exchange(complete_, complete) != complete) ++generation_;
 }
 
-void AclTable::Rules::AddTo(const Subject& subject, Verdict* verdict) const {
+bool AclTable::SetRangesMatch(bool match) {
+  if (std::exchange(ranges_match_, match) == match) return false;
+  ++generation_;
+  return true;
+}
+
+void AclTable::Rules::AddTo(const Subject& subject, bool ranges_match, Verdict* verdict) const {
   verdict->any_acl = true;
   if (unreadable) verdict->denied = kEveryOperation;
+  std::optional<AddressRange> client;  // parsed for the first range
+  const auto matches = [&](const Rule& rule) {
+    if (!rule.range.has_value()) return rule.address == kWildcard || rule.address == subject.address;
+    if (ranges_match && !client.has_value()) client = AddressRange::OfAddress(subject.address);
+    return client.has_value() && rule.range->Contains(*client);
+  };
   const auto before = [](const Rule& rule, std::string_view principal) { return rule.entry.principal < principal; };
   for (const std::string_view principal : {std::string_view(subject.principal), kEveryUser}) {
     for (auto rule = std::lower_bound(sorted.begin(), sorted.end(), principal, before);
          rule != sorted.end() && rule->entry.principal == principal; ++rule) {
-      if (rule->address != kWildcard && rule->address != subject.address) continue;
+      if (!matches(*rule)) continue;
       const AclOperation operation = rule->entry.operation;
       Operations& operations = rule->entry.permission == Permission::kAllow ? verdict->allowed : verdict->denied;
       operations |= operation == AclOperation::kAll ? kEveryOperation : Bit(operation);
@@ -53,7 +65,8 @@ const AclTable::ByName& AclTable::Of(ResourceType type, PatternType pattern) con
 
 void AclTable::AddLiteral(const Subject& subject, ResourceType type, std::string_view name, Verdict* verdict) const {
   const ByName& literals = Of(type, PatternType::kLiteral);
-  if (const auto found = literals.find(name); found != literals.end()) found->second.AddTo(subject, verdict);
+  if (const auto found = literals.find(name); found != literals.end())
+    found->second.AddTo(subject, ranges_match_, verdict);
 }
 
 // The last key that is not above `name` is its longest prefix, or else shares with it all that a prefix can have.
@@ -65,7 +78,7 @@ void AclTable::AddPrefixes(const Subject& subject, ResourceType type, std::strin
     const auto& [key, rules] = *std::prev(above);
     const auto shared =
         static_cast<size_t>(std::mismatch(key.begin(), key.end(), name.begin(), name.end()).first - key.begin());
-    if (shared == key.size()) rules.AddTo(subject, verdict);
+    if (shared == key.size()) rules.AddTo(subject, ranges_match_, verdict);
     if (shared == 0) return;
     name = name.substr(0, shared == key.size() ? shared - 1 : shared);
   }
@@ -91,7 +104,7 @@ bool AclTable::AllowsSome(const Subject& subject, AclOperation operation, Resour
   for (const PatternType pattern : {PatternType::kLiteral, PatternType::kPrefixed}) {
     for (const auto& [name, rules] : Of(type, pattern)) {
       Verdict verdict;
-      rules.AddTo(subject, &verdict);
+      rules.AddTo(subject, ranges_match_, &verdict);
       if ((verdict.allowed & Bit(operation)) == 0) continue;
       if (pattern != PatternType::kLiteral || name != kWildcard) AddPrefixes(subject, type, name, &verdict);
       if ((verdict.denied & Bit(operation)) == 0) return true;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/access/acl.h"
+#include "broker/access/host_address.h"
 
 namespace synod::broker::access {
 
@@ -41,6 +42,8 @@ class AclTable {
   void Set(const ResourcePattern& resource, const std::optional<AclEntries>& entries);
   // An incomplete table, as it is at first, denies everything.
   void SetComplete(bool complete);
+  // Whether an address range matches its addresses, or nobody, as at first. Returns whether that is a change.
+  bool SetRangesMatch(bool match);
 
   // From the literal, wildcard and prefixed ACLs that apply to the resource.
   Verdict Judge(const Subject& subject, ResourceType type, std::string_view name) const;
@@ -61,12 +64,13 @@ class AclTable {
   struct Rule {
     AclEntry entry;
     std::string address;  // of entry.host, or that text itself
+    std::optional<AddressRange> range;
   };
   struct Rules {
     std::vector<Rule> sorted;  // by entry, and so by principal
     bool unreadable = false;
 
-    void AddTo(const Subject& subject, Verdict* verdict) const;
+    void AddTo(const Subject& subject, bool ranges_match, Verdict* verdict) const;
   };
   using ByName = std::map<std::string, Rules, std::less<>>;
 
@@ -76,6 +80,7 @@ class AclTable {
 
   std::map<std::pair<ResourceType, PatternType>, ByName> resources_;
   bool complete_ = false;
+  bool ranges_match_ = false;
   size_t size_ = 0;
   uint64_t generation_ = 0;
 };

@@ -12,6 +12,8 @@ namespace {
 
 using Numbers = std::vector<uint32_t>;
 
+constexpr size_t kGroupBits = 16;
+
 // Appends the numbers between the separators.
 bool ParseNumbers(std::string_view text, char separator, int base, uint32_t max, Numbers* out) {
   const char* const end = text.data() + text.size();
@@ -45,15 +47,12 @@ std::string Dotted(uint32_t high, uint32_t low) {
   return absl::StrCat(high >> 8, ".", high & 0xff, ".", low >> 8, ".", low & 0xff);
 }
 
-}  // namespace
-
-std::optional<std::string> CanonicalAddress(std::string_view text) {
+// Two groups for an IPv4 address, even if it is written as an IPv6 address, and otherwise eight.
+std::optional<Numbers> ParseAddress(std::string_view text) {
   constexpr size_t kGroups = 8;
   Numbers groups;
-  if (text.find(':') == std::string_view::npos) {
-    if (!ParseDotted(text, &groups)) return std::nullopt;
-    return Dotted(groups[0], groups[1]);
-  }
+  if (text.find(':') == std::string_view::npos)
+    return ParseDotted(text, &groups) ? std::optional(groups) : std::nullopt;
   text = text.substr(0, text.find('%'));
   const size_t gap = text.find("::");
   if (!ParseGroups(text.substr(0, gap), &groups)) return std::nullopt;
@@ -65,10 +64,45 @@ std::optional<std::string> CanonicalAddress(std::string_view text) {
   }
   if (groups.size() != kGroups) return std::nullopt;
   const bool mapped = std::count(groups.begin(), groups.begin() + 5, 0U) == 5 && groups[5] == 0xffff;
-  if (mapped) return Dotted(groups[6], groups[7]);
+  return mapped ? Numbers{groups[6], groups[7]} : groups;
+}
+
+}  // namespace
+
+std::optional<std::string> CanonicalAddress(std::string_view text) {
+  const std::optional<Numbers> groups = IsRange(text) ? std::nullopt : ParseAddress(text);
+  if (!groups.has_value()) return std::nullopt;
+  if (groups->size() == 2) return Dotted(groups->front(), groups->back());
   std::string out;
-  for (const uint32_t group : groups) absl::StrAppend(&out, out.empty() ? "" : ":", absl::Hex(group));
+  for (const uint32_t group : *groups) absl::StrAppend(&out, out.empty() ? "" : ":", absl::Hex(group));
   return out;
+}
+
+std::optional<AddressRange> AddressRange::OfAddress(std::string_view text) {
+  const std::optional<Numbers> numbers = ParseAddress(text);
+  if (!numbers.has_value()) return std::nullopt;
+  AddressRange range{.prefix_bits = static_cast<uint8_t>(numbers->size() * kGroupBits), .ipv6 = numbers->size() > 2};
+  std::ranges::transform(*numbers, range.groups.begin(), [](uint32_t group) { return static_cast<uint16_t>(group); });
+  return range;
+}
+
+std::optional<AddressRange> AddressRange::Parse(std::string_view text) {
+  if (!IsRange(text)) return std::nullopt;
+  const std::string_view address = text.substr(0, text.find('/'));
+  std::optional<AddressRange> range = OfAddress(address);
+  Numbers bits;
+  if (!range.has_value() || range->ipv6 != (address.find(':') != std::string_view::npos) ||
+      !ParseNumbers(text.substr(address.size() + 1), '/', 10, range->prefix_bits, &bits) || bits.size() != 1)
+    return std::nullopt;
+  range->prefix_bits = static_cast<uint8_t>(bits.front());
+  return range;
+}
+
+bool AddressRange::Contains(const AddressRange& other) const {
+  if (ipv6 != other.ipv6 || prefix_bits > other.prefix_bits) return false;
+  const size_t whole = prefix_bits / kGroupBits, rest = prefix_bits % kGroupBits;
+  return std::equal(groups.begin(), groups.begin() + whole, other.groups.begin()) &&
+         (rest == 0 || (groups[whole] ^ other.groups[whole]) >> (kGroupBits - rest) == 0);
 }
 
 }  // namespace synod::broker::access
