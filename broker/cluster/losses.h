@@ -29,6 +29,7 @@ inline constexpr char kTopicVanishedLoss[] = "topic-vanished";        // quarant
 inline constexpr char kMetadataRollbackLoss[] = "metadata-rollback";  // the ensemble lost committed writes
 inline constexpr char kRestoreLoss[] = "restore";
 inline constexpr char kFailoverLoss[] = "failover";
+inline constexpr char kNotCopiedLoss[] = "not-copied";   // a link's source deleted records before the link had them
 inline constexpr char kOverflowLoss[] = "overflow";      // stands for entries that did not fit; also its id
 inline constexpr char kUnreadableLoss[] = "unreadable";  // LossList's stand-in for a znode that does not parse
 

@@ -34,7 +34,7 @@ class PeerClient {
  public:
   virtual ~PeerClient() = default;
   // `done` is given the answer, whose records are good until it returns. Unavailable: no connection, or it broke;
-  // DeadlineExceeded: nothing came within `timeout`; DataLoss: bytes that are no answer. After an error the leader may
+  // DeadlineExceeded: silence for `timeout`; DataLoss: bytes that are no answer. After an error the leader may
   // have taken the request or not. Called once, unless the client is destroyed. Two requests to one leader may be out
   // at once: the second does not wait for the answer to the first.
   using Answer = absl::StatusOr<Fetched>;

@@ -26,6 +26,8 @@ class SourceNetwork {
   // As PeerClient::Exchange, with the link's credentials. A bootstrap server has a negative id.
   virtual void Exchange(const std::string& link, BrokerId broker, const Address& address, PeerClient::Encode encode,
                         absl::Duration timeout, Take done) = 0;
+  // Whether a large response of that broker has begun to arrive.
+  virtual bool Receives(const std::string& /*link*/, BrokerId /*broker*/) const { return false; }
 };
 
 }  // namespace synod::broker::protocol

@@ -121,6 +121,7 @@ class TcpStream final : public ByteStream, public FileSender {
   }
 
   tcp::endpoint peer() const override { return peer_; }
+  int descriptor() { return socket_.native_handle(); }
 
  private:
   static asio::const_buffer ToBuffer(std::string_view piece) { return {piece.data(), piece.size()}; }
@@ -193,6 +194,8 @@ std::unique_ptr<ByteStream> MakeTcpStream(asio::io_context* context, AcceptedSoc
   if (stream->Configure(options)) return nullptr;
   return stream;
 }
+
+int DescriptorOfTcpStream(ByteStream* stream) { return static_cast<TcpStream*>(stream)->descriptor(); }
 
 void ConnectTcp(asio::io_context* context, process::NameResolver* resolver, const std::string& host, uint16_t port,
                 absl::Duration timeout, ConnectCallback done) {

@@ -22,6 +22,9 @@ struct TcpOptions {
 // Returns null if the socket cannot be set up, for example because the peer has already reset the connection.
 std::unique_ptr<ByteStream> MakeTcpStream(asio::io_context* context, AcceptedSocket socket, TcpOptions options = {});
 
+// The descriptor of an open stream that MakeTcpStream or ConnectTcp has made, which keeps owning it.
+int DescriptorOfTcpStream(ByteStream* stream);
+
 using ConnectCallback = absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<ByteStream>>)>;
 
 // Resolves `host` and connects to each of its addresses until one accepts; each of the two steps may take `timeout`.
