@@ -82,6 +82,8 @@ struct CommittedOffset {
   int32_t leader_epoch = -1;  // of the last record consumed; -1: the client did not say
   std::string metadata;
   int64_t commit_ms = 0;  // wall time
+  // Who committed it while its topic followed a link (C6). kUnknown: it did not follow one, or release 0.4 wrote it.
+  enum class Origin : uint8_t { kUnknown, kLink, kLocal } origin = Origin::kUnknown;
 };
 
 // One transaction of one producer.
@@ -100,6 +102,8 @@ struct Commit {
     int32_t partition = 0;
     CommittedOffset value;
     ErrorCode error = ErrorCode::kNone;
+    // With `copied`: the source's offset, if it is certain enough to lower the one here. `value` may be below it.
+    int64_t certain_at_source = INT64_MAX;
     // The coordinator's own notes: in which of several steps it is written (-1: in none), and what Offsets staged for
     // it besides the offset.
     int32_t step = -1;
@@ -125,7 +129,7 @@ struct Commit {
   bool by_id = false;               // the topics come with their ids, and the coordinator fills in the names
   bool knows_member_epochs = true;  // OffsetCommit 9 and later
   std::string principal = {};
-  // The offsets come from this link. Only higher ones are written, and only while its znode has this version (C6).
+  // The offsets come from this link. They are written as C6 allows, and only while its znode has this version.
   struct Copied {
     std::string znode;
     int32_t znode_version = 0;
