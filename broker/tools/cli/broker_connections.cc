@@ -1,6 +1,7 @@
 #include "broker/tools/cli/broker_connections.h"
 
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -126,9 +127,32 @@ absl::StatusOr<kafka::KafkaConnection*> BrokerConnections::Connect(int32_t broke
   return (connections_[broker] = *std::move(connection)).get();
 }
 
+void BrokerConnections::RunOnEach(const std::vector<int32_t>& brokers,
+                                  const std::function<absl::Status(int32_t, kafka::KafkaConnection&)>& query) {
+  const auto run = [&](int32_t id, std::unique_ptr<kafka::KafkaConnection>* connection) -> absl::Status {
+    if (*connection == nullptr) {
+      if (!metadata_.brokers.contains(id)) return absl::UnavailableError("not online");
+      SYNOD_ASSIGN_OR_RETURN(*connection,
+                             kafka::KafkaConnection::Open(metadata_.brokers.at(id).address, *security_, timeout_));
+    }
+    return query(id, **connection);
+  };
+  std::map<int32_t, std::future<absl::Status>> running;
+  for (const int32_t id : brokers) {
+    if (!failures_.contains(id) && !running.contains(id))
+      running[id] = std::async(std::launch::async, run, id, &connections_[id]);
+  }
+  for (auto& [id, outcome] : running) {
+    if (const absl::Status status = outcome.get(); !status.ok()) Fail(id, status).IgnoreError();
+  }
+}
+
 absl::Status BrokerConnections::Fail(int32_t broker, const absl::Status& status) {
+  absl::Status named(status.code(), absl::StrCat("broker ", broker, ": ", status.message()));
+  // A broker that refuses one request, or does not serve it, still answers others.
+  if (absl::IsFailedPrecondition(status)) return named;
   connections_.erase(broker);
-  return failures_[broker] = absl::Status(status.code(), absl::StrCat("broker ", broker, ": ", status.message()));
+  return failures_[broker] = named;
 }
 
 }  // namespace synod::cli

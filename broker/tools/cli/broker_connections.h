@@ -61,6 +61,19 @@ class BrokerConnections {
     return result;
   }
 
+  // The same with all `brokers` at once: `query(id, connection)` runs on a thread for each.
+  template <typename Query, typename Result = std::invoke_result_t<Query, int32_t, kafka::KafkaConnection&>>
+  std::map<int32_t, Result> AskEach(const std::vector<int32_t>& brokers, const Query& query) {
+    std::map<int32_t, Result> results;
+    for (const int32_t id : brokers) results[id];
+    RunOnEach(brokers,
+              [&](int32_t id, kafka::KafkaConnection& to) { return (results.at(id) = query(id, to)).status(); });
+    for (auto& [id, result] : results) {
+      if (failures_.contains(id)) result = failures_.at(id);
+    }
+    return results;
+  }
+
   // The same with any of servers() that has just responded. Unauthenticated: a login failed.
   template <typename Query>
   std::invoke_result_t<Query, kafka::KafkaConnection&> AskAny(const Query& query) {
@@ -96,6 +109,8 @@ class BrokerConnections {
   absl::Status Bootstrap();
   absl::StatusOr<int32_t> AwaitResponding(const Choice& choose);
   absl::StatusOr<kafka::KafkaConnection*> Connect(int32_t broker);
+  void RunOnEach(const std::vector<int32_t>& brokers,
+                 const std::function<absl::Status(int32_t, kafka::KafkaConnection&)>& query);
   absl::Status Fail(int32_t broker, const absl::Status& status);
 
   const std::string servers_;
