@@ -10,12 +10,6 @@
 namespace synod::cli {
 namespace {
 
-template <typename Request>
-absl::StatusOr<typename Request::Response> CallBroker(BrokerConnections& brokers, int32_t id, const Request& request,
-                                                      int16_t version) {
-  return brokers.Ask(id, [&](kafka::KafkaConnection& connection) { return kafka::Call(connection, request, version); });
-}
-
 // Aborted: a coordinator or leader is moving or busy.
 absl::Status TransactionStatus(int32_t from, int16_t code) {
   using Error = broker::ErrorCode;
@@ -117,7 +111,7 @@ Offsets FirstOffsetsOf(BrokerConnections& brokers, const KafkaTransaction& trans
       if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
       request.topics.back().partition_indexes.push_back(index);
     }
-    const auto response = CallBroker(brokers, leader, request, 0);
+    const auto response = brokers.Ask(leader, [&](auto& to) { return kafka::Call(to, request); });
     if (!response.ok()) continue;
     for (const auto& topic : response->topics) {
       for (const auto& partition : topic.partitions) {

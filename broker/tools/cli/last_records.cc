@@ -23,9 +23,7 @@ absl::StatusOr<std::vector<OffsetSpan>> DeliveredSpans(BrokerConnections& broker
   request.topics.push_back({partition.topic, {}, {{.partition = partition.partition, .partition_max_bytes = 1 << 20}}});
   std::vector<OffsetSpan> spans;
   std::string frame;
-  const auto fetch = [&](kafka::KafkaConnection& leader) {
-    return kafka::Call(leader, request, 11, 128 << 20, &frame);
-  };
+  const auto fetch = [&](kafka::KafkaConnection& leader) { return kafka::Call(leader, request, {128 << 20, &frame}); };
   for (int64_t next = window.first; next < window.end;) {
     const int64_t asked = request.topics[0].partitions[0].fetch_offset = next;
     SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.Ask(brokers.LeaderOf(partition), fetch));

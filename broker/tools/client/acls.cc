@@ -5,8 +5,6 @@
 namespace synod::kafka {
 namespace {
 
-constexpr int16_t kAclApiVersion = 1;  // the first with pattern types
-
 // Keeps the first refusal. True if this is none.
 template <typename Result>
 bool Accepted(const Result& result, Acls* all) {
@@ -45,7 +43,7 @@ absl::StatusOr<Acls> CreateAcls(KafkaConnection& connection, const std::vector<A
   request.creations.reserve(acls.size());
   for (const Acl& acl : acls)
     request.creations.push_back(AclToWire<Request::Creations>(acl, *acl.name, *acl.principal, *acl.host));
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, kAclApiVersion));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   Acls created;
   for (size_t i = 0; i < response.results.size() && i < acls.size(); ++i) {
     if (Accepted(response.results[i], &created)) created.acls.push_back(acls[i]);
@@ -59,7 +57,7 @@ absl::StatusOr<Acls> DeleteAcls(KafkaConnection& connection, const std::vector<A
   request.filters.reserve(filters.size());
   for (const Acl& filter : filters)
     request.filters.push_back(AclToWire<Request::Filters>(filter, filter.name, filter.principal, filter.host));
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, kAclApiVersion));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   Acls deleted;
   for (const auto& result : response.filter_results) {
     Accepted(result, &deleted);
@@ -73,7 +71,7 @@ absl::StatusOr<Acls> DeleteAcls(KafkaConnection& connection, const std::vector<A
 absl::StatusOr<Acls> DescribeAcls(KafkaConnection& connection, const Acl& filter) {
   const auto request =
       AclToWire<broker::protocol::DescribeAclsRequest>(filter, filter.name, filter.principal, filter.host);
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, kAclApiVersion, 20 << 20));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   Acls found;
   Accepted(response, &found);
   for (const auto& resource : response.resources) {

@@ -1,11 +1,14 @@
-// One request of broker/protocol and its response. A header of its own, because messages.h is large.
+// Requests of broker/protocol and their responses, each in the newest of its usable versions that the broker serves. A
+// header of its own, because messages.h is large.
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/model/error_code.h"
 #include "broker/protocol/headers.h"
+#include "broker/protocol/usable_versions.h"
 #include "broker/tools/client/connection.h"
 #include "coordinator/base/status_macros.h"
 
@@ -17,45 +20,100 @@ inline absl::Status Refusal(const std::string& what, int16_t error_code) {
                                        std::string(broker::ErrorCodeName(static_cast<broker::ErrorCode>(error_code))));
 }
 
+struct CallOptions {
+  size_t max_bytes = 20 << 20;   // of the response
+  std::string* frame = nullptr;  // keeps the response; the records of a fetch response point into it
+};
+
+// One request, encoded for one connection. Nothing else can write to a connection. Send and Receive are apart so that
+// one thread can keep several brokers busy; their errors are those of KafkaConnection.
 template <typename Request>
-absl::Status SendRequest(KafkaConnection& connection, const Request& request, int16_t version) {
+class PreparedCall {
+ public:
+  using Response = typename Request::Response;
+
+  // FailedPrecondition: the broker serves no usable version. Nothing has been sent then, and the connection is usable.
+  static absl::StatusOr<PreparedCall> For(KafkaConnection& connection, const Request& request) {
+    PreparedCall call(&connection);
+    if constexpr (Request::kKey != broker::protocol::ApiKey::kApiVersions) {
+      SYNOD_ASSIGN_OR_RETURN(call.version_, connection.ChooseVersion(static_cast<int16_t>(Request::kKey),
+                                                                     Request::kName, UsableVersions(request)));
+    }
+    broker::protocol::AppendRequest(request, call.version_, /*correlation_id=*/1, "synod", &call.bytes_);
+    return call;
+  }
+
+  size_t size() const { return bytes_.size(); }
+  absl::Status Send() const { return connection_->Send(bytes_); }
+  absl::StatusOr<Response> Receive(size_t max_bytes, std::string* frame) const {
+    // The console decodes inside a coordinator. This is enough for the metadata of 500,000 partitions.
+    constexpr size_t kMaxArrayBytes = 64 << 20;
+    SYNOD_ASSIGN_OR_RETURN(*frame, connection_->Receive(max_bytes));
+    auto response = broker::protocol::DecodeResponse<Response>(*frame, version_, kMaxArrayBytes);
+    if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
+    return response;
+  }
+
+ private:
+  explicit PreparedCall(KafkaConnection* connection) : connection_(connection) {}
+
+  KafkaConnection* connection_;
+  int16_t version_ = 0;
+  std::string bytes_;
+};
+
+// Whether the broker serves `request` with the fields that it has set. Only a connection's first call asks the broker.
+template <typename Request>
+absl::StatusOr<bool> Serves(KafkaConnection& connection, const Request& request) {
+  return connection.Serves(static_cast<int16_t>(Request::kKey), UsableVersions(request));
+}
+
+// Errors are those of PreparedCall.
+template <typename Request>
+absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request,
+                                                CallOptions options = {}) {
+  SYNOD_ASSIGN_OR_RETURN(const auto call, PreparedCall<Request>::For(connection, request));
+  SYNOD_RETURN_IF_ERROR(call.Send());
   std::string bytes;
-  broker::protocol::AppendRequest(request, version, /*correlation_id=*/1, "synod", &bytes);
-  return connection.Send(bytes);
+  return call.Receive(options.max_bytes, options.frame == nullptr ? &bytes : options.frame);
 }
 
-// The records of a fetch response point into `*frame`.
-template <typename Response>
-absl::StatusOr<Response> ReceiveResponse(KafkaConnection& connection, int16_t version, size_t max_bytes,
-                                         std::string* frame) {
-  // The console decodes inside a coordinator. This is enough for the metadata of 500,000 partitions.
-  constexpr size_t kMaxArrayBytes = 64 << 20;
-  SYNOD_ASSIGN_OR_RETURN(*frame, connection.Receive(max_bytes));
-  auto response = broker::protocol::DecodeResponse<Response>(*frame, version, kMaxArrayBytes);
-  if (!response.ok()) return absl::UnavailableError("the broker's response is malformed");
-  return response;
+// Pipelines the requests, and calls `take(index, response)` for each in order. The records of a fetch response last
+// until `take` returns, which must not use the connection. Returns the number of responses; errors as for Call.
+template <typename Request, typename Take>
+absl::StatusOr<size_t> CallEach(KafkaConnection& connection, const std::vector<Request>& requests, const Take& take,
+                                size_t max_bytes = kMaxResponseBytes) {
+  // A broker stops reading while nobody reads its responses, so unanswered requests must fit into the sockets' buffers.
+  constexpr size_t kWindowBytes = 64 << 10;
+  std::vector<PreparedCall<Request>> calls;
+  calls.reserve(requests.size());
+  for (const Request& request : requests) {
+    SYNOD_ASSIGN_OR_RETURN(auto call, PreparedCall<Request>::For(connection, request));
+    calls.push_back(std::move(call));
+  }
+  std::string frame;
+  for (size_t sent = 0, answered = 0, unanswered_bytes = 0; answered < calls.size(); ++answered) {
+    for (; sent < calls.size() && (sent == answered || unanswered_bytes + calls[sent].size() <= kWindowBytes); ++sent) {
+      SYNOD_RETURN_IF_ERROR(calls[sent].Send());
+      unanswered_bytes += calls[sent].size();
+    }
+    SYNOD_ASSIGN_OR_RETURN(auto response, calls[answered].Receive(max_bytes, &frame));
+    unanswered_bytes -= calls[answered].size();
+    take(answered, response);
+  }
+  return calls.size();
 }
 
-// Both of them. Errors are those of KafkaConnection::Exchange.
+// For the callers in tools/cli/links that still name versions. They go with the last of them.
 template <typename Request>
-absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request, int16_t version,
-                                                size_t max_bytes = 64 << 20, std::string* frame = nullptr) {
-  SYNOD_RETURN_IF_ERROR(SendRequest(connection, request, version));
-  std::string bytes;
-  return ReceiveResponse<typename Request::Response>(connection, version, max_bytes, frame == nullptr ? &bytes : frame);
+absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request, int16_t,
+                                                size_t max_bytes = kMaxResponseBytes, std::string* frame = nullptr) {
+  return Call(connection, request, CallOptions{max_bytes, frame});
 }
-
 template <typename Request>
-absl::StatusOr<int16_t> VersionOf(KafkaConnection& connection, Versions usable) {
-  return connection.ChooseVersion(static_cast<int16_t>(Request::kKey), Request::kName, usable);
-}
-
-// Call, with the newest of the `usable` versions that the broker serves.
-template <typename Request>
-absl::StatusOr<typename Request::Response> CallNewest(KafkaConnection& connection, const Request& request,
-                                                      Versions usable, size_t max_bytes = 20 << 20) {
-  SYNOD_ASSIGN_OR_RETURN(const int16_t version, VersionOf<Request>(connection, usable));
-  return Call(connection, request, version, max_bytes);
+absl::StatusOr<typename Request::Response> CallNewest(KafkaConnection& connection, const Request& request, Versions,
+                                                      size_t max_bytes = kMaxResponseBytes) {
+  return Call(connection, request, CallOptions{max_bytes});
 }
 
 template <typename Result>

@@ -12,17 +12,9 @@ namespace {
 constexpr auto kTopicResource = static_cast<int8_t>(ConfigResource::kTopic);
 constexpr int8_t kTopicSource = 1, kBrokerSource = 2, kAllBrokersSource = 3, kDefaultSource = 5;
 
-}  // namespace
-
-absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,
-                                                   const std::string& name) {
-  broker::protocol::DescribeConfigsRequest request;
-  request.resources.push_back({static_cast<int8_t>(type), name, std::nullopt});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {1, 4}));
-  const int8_t own = type == ConfigResource::kTopic ? kTopicSource : name.empty() ? kAllBrokersSource : kBrokerSource;
-  DescribedSettings found;
-  SYNOD_ASSIGN_OR_RETURN(found.outcome, OnlyOutcome(response.results));
-  for (const auto& config : response.results[0].configs)
+DescribedSettings SettingsInResult(const broker::protocol::DescribeConfigsResponse::Results& result, int8_t own) {
+  DescribedSettings found{{result.error_code, result.error_message.value_or("")}, {}};
+  for (const auto& config : result.configs)
     found.settings[config.name] = {config.value,
                                    config.config_source == kDefaultSource,
                                    config.config_source == own,
@@ -32,13 +24,44 @@ absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, 
   return found;
 }
 
+}  // namespace
+
+absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,
+                                                   const std::string& name) {
+  broker::protocol::DescribeConfigsRequest request;
+  request.resources.push_back({static_cast<int8_t>(type), name, std::nullopt});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
+  SYNOD_RETURN_IF_ERROR(CheckOneResult(response.results.size()));
+  const int8_t own = type == ConfigResource::kTopic ? kTopicSource : name.empty() ? kAllBrokersSource : kBrokerSource;
+  return SettingsInResult(response.results[0], own);
+}
+
+absl::StatusOr<std::map<std::string, DescribedSettings>> DescribeTopicSettings(KafkaConnection& connection,
+                                                                               const std::vector<std::string>& topics) {
+  constexpr size_t kTopicsPerRequest = 200;
+  std::vector<broker::protocol::DescribeConfigsRequest> requests;
+  std::map<std::string, DescribedSettings> found;
+  for (const std::string& topic : topics) {
+    if (requests.empty() || requests.back().resources.size() == kTopicsPerRequest) requests.emplace_back();
+    requests.back().resources.push_back({kTopicResource, topic, std::nullopt});
+    found[topic].outcome = {Code(broker::ErrorCode::kUnknownServerError), "the broker's response left it out"};
+  }
+  const auto take = [&found](size_t, const broker::protocol::DescribeConfigsResponse& response) {
+    for (const auto& result : response.results) {
+      if (found.contains(result.resource_name)) found[result.resource_name] = SettingsInResult(result, kTopicSource);
+    }
+  };
+  SYNOD_RETURN_IF_ERROR(CallEach(connection, requests, take).status());
+  return found;
+}
+
 absl::StatusOr<Outcome> AlterSettings(KafkaConnection& connection, ConfigResource type, const std::string& name,
                                       const SettingChanges& changes) {
   constexpr int8_t kSet = 0, kDelete = 1;
   broker::protocol::IncrementalAlterConfigsRequest request;
   request.resources.push_back({static_cast<int8_t>(type), name, {}});
   for (const auto& [key, value] : changes) request.resources[0].configs.push_back({key, value ? kSet : kDelete, value});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {0, 1}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   return OnlyOutcome(response.responses);
 }
 
@@ -47,7 +70,7 @@ absl::StatusOr<Outcome> ReplaceTopicSettings(KafkaConnection& connection, const 
   broker::protocol::AlterConfigsRequest request;
   request.resources.push_back({kTopicResource, topic, {}});
   for (const auto& [key, value] : settings) request.resources[0].configs.push_back({key, value});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {0, 2}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   return OnlyOutcome(response.responses);
 }
 
@@ -56,7 +79,7 @@ absl::StatusOr<std::map<std::string, int32_t>> DescribeMinInsync(KafkaConnection
   const std::vector<std::string> keys = {"min.insync.replicas"};
   broker::protocol::DescribeConfigsRequest request;
   for (const std::string& topic : topics) request.resources.push_back({kTopicResource, topic, keys});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 2));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   std::map<std::string, int32_t> values;
   for (const auto& result : response.results) {
     if (result.error_code != 0 && result.error_code != Code(broker::ErrorCode::kUnknownTopicOrPartition))

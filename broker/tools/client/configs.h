@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/tools/client/connection.h"
@@ -35,6 +36,9 @@ enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4, kLogger = 8 };
 // Only a broker itself describes its settings.
 absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,
                                                    const std::string& name);
+// By topic, without a round trip for each.
+absl::StatusOr<std::map<std::string, DescribedSettings>> DescribeTopicSettings(KafkaConnection& connection,
+                                                                               const std::vector<std::string>& topics);
 
 // Leaves the other settings as they are. Kafka serves it from 2.3 on.
 absl::StatusOr<Outcome> AlterSettings(KafkaConnection& connection, ConfigResource type, const std::string& name,

@@ -1,6 +1,5 @@
 #include "broker/tools/client/connection.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -31,17 +30,21 @@ absl::Status KafkaConnection::Probe(const std::string& address, const KafkaSecur
 }
 
 absl::StatusOr<size_t> KafkaConnection::ReadVersions() {
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(*this, broker::protocol::ApiVersionsRequest(), 0, 1 << 20));
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         Call(*this, broker::protocol::ApiVersionsRequest(), {.max_bytes = 1 << 20}));
+  served_.clear();
   for (const auto& api : response.api_keys) served_[api.api_key] = {api.min_version, api.max_version};
   return served_.size();
 }
 
-absl::StatusOr<int16_t> KafkaConnection::ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable) {
+absl::StatusOr<bool> KafkaConnection::Serves(int16_t api_key, Versions usable) {
   if (served_.empty()) SYNOD_RETURN_IF_ERROR(ReadVersions().status());
-  if (const auto served = served_.find(api_key); served != served_.end()) {
-    const int16_t version = std::min(usable.newest, served->second.newest);
-    if (version >= std::max(usable.oldest, served->second.oldest)) return version;
-  }
+  return NewestServed(served_, api_key, usable).has_value();
+}
+
+absl::StatusOr<int16_t> KafkaConnection::ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable) {
+  SYNOD_ASSIGN_OR_RETURN(const bool served, Serves(api_key, usable));
+  if (served) return *NewestServed(served_, api_key, usable);
   return absl::FailedPreconditionError(absl::StrCat("it serves no version of ", Sv(api_name), " from ", usable.oldest,
                                                     " to ", usable.newest, "; use the tools of its own release"));
 }
@@ -63,7 +66,7 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
     return absl::UnauthenticatedError(absl::StrCat("SASL ", security.mechanism_name, " failed: ", why));
   };
   SYNOD_ASSIGN_OR_RETURN(const auto offer,
-                         Call(*this, broker::protocol::SaslHandshakeRequest{security.mechanism_name}, 1));
+                         Call(*this, broker::protocol::SaslHandshakeRequest{security.mechanism_name}));
   if (offer.error_code != 0) return failed("the listener does not offer the mechanism");
   const std::unique_ptr<auth::Exchange> exchange = security.mechanism->Begin(host);
   for (std::string challenge;;) {
@@ -71,16 +74,11 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
     if (step.state == auth::Step::State::kFailed) return failed(step.reason);
     const bool last = step.state == auth::Step::State::kSucceeded;
     if (last && step.reply.empty()) return absl::OkStatus();
-    SYNOD_ASSIGN_OR_RETURN(auto response, Call(*this, broker::protocol::SaslAuthenticateRequest{step.reply}, 0));
+    SYNOD_ASSIGN_OR_RETURN(auto response, Call(*this, broker::protocol::SaslAuthenticateRequest{step.reply}));
     if (response.error_code != 0) return failed("the broker refused the credentials");
     if (last) return absl::OkStatus();
     challenge = std::move(response.auth_bytes);
   }
-}
-
-absl::StatusOr<std::string> KafkaConnection::Exchange(std::string_view request, size_t max_bytes) {
-  SYNOD_RETURN_IF_ERROR(Send(request));
-  return Receive(max_bytes);
 }
 
 absl::Status KafkaConnection::Send(std::string_view request) {

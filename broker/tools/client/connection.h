@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "broker/protocol/versions.h"
 #include "broker/tools/client/security.h"
 #include "coordinator/client/client_socket.h"
 #include "coordinator/client/tls_relay.h"
@@ -18,10 +18,7 @@ namespace synod::kafka {
 
 inline constexpr size_t kMaxResponseBytes = 100 << 20;
 
-// The versions of a request, both inclusive.
-struct Versions {
-  int16_t oldest = 0, newest = 0;
-};
+using broker::protocol::Versions;
 
 // A broker's answer about one topic or group. The status around it tells only whether there was an answer.
 struct Outcome {
@@ -32,7 +29,8 @@ struct Outcome {
 // Internal, unless a response about one topic or group has exactly one result.
 absl::Status CheckOneResult(size_t results);
 
-// Blocks; one thread. `timeout` limits each step: connecting, sending and every read.
+// Blocks; one thread. `timeout` limits each step: connecting, sending and every read. Requests go through call.h.
+// After Unavailable, or ResourceExhausted for a response that is too large, the connection is unusable.
 class KafkaConnection {
  public:
   // Connects to host:port, and authenticates. Unavailable, or Unauthenticated. Every wait ends when the socket `cancel`
@@ -43,19 +41,23 @@ class KafkaConnection {
   // Whether the broker answers a request on a new connection. Errors as for Open.
   static absl::Status Probe(const std::string& address, const KafkaSecurity& security, absl::Duration timeout);
 
-  // Sends a whole frame, and returns the response without its size; call.h encodes and decodes them. After an error
-  // the connection is unusable: Unavailable, or ResourceExhausted for a response of more than `max_bytes`.
-  absl::StatusOr<std::string> Exchange(std::string_view request, size_t max_bytes);
-  // The two halves of Exchange, so that one thread can keep several brokers busy.
-  absl::Status Send(std::string_view request);
-  absl::StatusOr<std::string> Receive(size_t max_bytes);
   // Asks which versions the broker serves; returns the number of its APIs.
   absl::StatusOr<size_t> ReadVersions();
-  // The newest of `usable` that the broker serves. Calls ReadVersions if nobody has. FailedPrecondition: there is none.
-  absl::StatusOr<int16_t> ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable);
+  // Whether it serves one of `usable`. Calls ReadVersions if nobody has.
+  absl::StatusOr<bool> Serves(int16_t api_key, Versions usable);
   void set_timeout(absl::Duration timeout) { timeout_ = timeout; }
 
  private:
+  template <typename Request>
+  friend class PreparedCall;
+
+  // The newest of `usable` that the broker serves. FailedPrecondition: there is none.
+  absl::StatusOr<int16_t> ChooseVersion(int16_t api_key, std::string_view api_name, Versions usable);
+  // A whole frame.
+  absl::Status Send(std::string_view request);
+  // A response without its size.
+  absl::StatusOr<std::string> Receive(size_t max_bytes);
+
   KafkaConnection(absl::Duration timeout, int cancel) : timeout_(timeout), cancel_(cancel) {}
   absl::Status Connect(const std::string& address, const client::TlsContext& tls);
   absl::Status Silence() const;
@@ -63,7 +65,7 @@ class KafkaConnection {
 
   absl::Duration timeout_;
   const int cancel_;
-  std::map<int16_t, Versions> served_;  // by API key
+  broker::protocol::ServedVersions served_;
   std::unique_ptr<client::TlsRelay> relay_;
   std::optional<client::Descriptor> socket_;
 };

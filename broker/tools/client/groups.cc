@@ -33,12 +33,29 @@ absl::StatusOr<Coordinator> FindCoordinator(KafkaConnection& connection, Coordin
   broker::protocol::FindCoordinatorRequest request;
   request.key = key;
   request.key_type = static_cast<int8_t>(type);
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, request, {1, 3}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   return Coordinator{response.error_code, response.node_id};
 }
 
+absl::StatusOr<std::map<std::string, Coordinator>> FindGroupCoordinators(KafkaConnection& connection,
+                                                                         std::span<const std::string> groups) {
+  using Request = broker::protocol::FindCoordinatorRequest;
+  Request all;
+  all.coordinator_keys.assign(groups.begin(), groups.end());
+  SYNOD_ASSIGN_OR_RETURN(const bool batched, Serves(connection, all));
+  std::vector<Request> requests(batched && !groups.empty() ? 1 : 0, all);
+  for (size_t i = 0; !batched && i < groups.size(); ++i) requests.emplace_back().key = groups[i];
+  std::map<std::string, Coordinator> found;
+  const auto take = [&](size_t i, const Request::Response& response) {
+    for (const auto& entry : response.coordinators) found[entry.key] = {entry.error_code, entry.node_id};
+    if (!batched) found[groups[i]] = {response.error_code, response.node_id};
+  };
+  SYNOD_RETURN_IF_ERROR(CallEach(connection, requests, take).status());
+  return found;
+}
+
 absl::StatusOr<ListedGroups> ListGroups(KafkaConnection& connection) {
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(connection, broker::protocol::ListGroupsRequest(), {0, 5}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, broker::protocol::ListGroupsRequest()));
   if (response.error_code != 0)
     return absl::AbortedError(
         absl::StrCat("cannot list its groups now (error code ", response.error_code, "); try again"));
@@ -55,7 +72,7 @@ absl::StatusOr<std::map<std::string, GroupDescription>> DescribeGroups(KafkaConn
                                                                        size_t max_bytes, size_t max_partitions) {
   broker::protocol::DescribeGroupsRequest request;
   request.groups.assign(groups.begin(), groups.end());
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(coordinator, request, {0, 5}, max_bytes));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(coordinator, request, {.max_bytes = max_bytes}));
   std::map<std::string, GroupDescription> found;
   for (const auto& described : response.groups) {
     GroupDescription& group = found[described.group_id] = {
@@ -74,17 +91,28 @@ absl::StatusOr<std::map<std::string, GroupDescription>> DescribeGroups(KafkaConn
 absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
                                                                 std::span<const std::string> groups, size_t max_bytes,
                                                                 bool require_stable) {
-  constexpr int16_t kManyGroups = 8;
-  broker::protocol::OffsetFetchRequest request;
-  request.require_stable = require_stable;
-  for (const std::string& group : groups) request.groups.emplace_back().group_id = group;
-  const bool single = groups.size() == 1;
-  if (single) request.group_id = groups[0];
-  SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         CallNewest(coordinator, request, {single ? int16_t{2} : kManyGroups, kManyGroups}, max_bytes));
+  using Request = broker::protocol::OffsetFetchRequest;
+  constexpr size_t kGroupsPerRequest = 200;
+  Request probe;
+  probe.require_stable = require_stable;
+  SYNOD_ASSIGN_OR_RETURN(const bool as_asked, Serves(coordinator, probe));
+  probe.groups.resize(2);
+  SYNOD_ASSIGN_OR_RETURN(const bool batched, Serves(coordinator, probe));
+  std::vector<Request> requests;
+  for (const std::string& group : groups) {
+    if (!batched || requests.empty() || requests.back().groups.size() == kGroupsPerRequest) {
+      requests.emplace_back().group_id = group;
+      requests.back().require_stable = require_stable && (as_asked || batched);
+    }
+    requests.back().groups.emplace_back().group_id = group;
+  }
   std::map<std::string, Committed> found;
-  for (const auto& group : response.groups) found[group.group_id] = CommittedOf(group);
-  if (single && found.empty()) found[groups[0]] = CommittedOf(response);
+  const auto take = [&](size_t i, const Request::Response& response) {
+    for (const auto& group : response.groups) found[group.group_id] = CommittedOf(group);
+    if (batched) return;
+    (found[requests[i].group_id] = CommittedOf(response)).maybe_unstable = !as_asked;
+  };
+  SYNOD_RETURN_IF_ERROR(CallEach(coordinator, requests, take, max_bytes).status());
   return found;
 }
 
@@ -102,7 +130,7 @@ absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, cons
         {partition.partition, offset, -1, -1, metadata.contains(partition) ? metadata.at(partition) : ""});
     errors[partition] = Code(broker::ErrorCode::kUnknownServerError);  // unless the response names it
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(coordinator, request, {2, 8}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(coordinator, request));
   for (const auto& topic : response.topics) {
     for (const auto& p : topic.partitions) errors[{topic.name, p.partition_index}] = p.error_code;
   }
@@ -111,8 +139,7 @@ absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, cons
 }
 
 absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group) {
-  SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         CallNewest(coordinator, broker::protocol::DeleteGroupsRequest{{group}}, {0, 2}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(coordinator, broker::protocol::DeleteGroupsRequest{{group}}));
   return OnlyOutcome(response.results);
 }
 

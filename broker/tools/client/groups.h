@@ -32,15 +32,17 @@ struct Coordinator {
 };
 // Any broker answers it.
 absl::StatusOr<Coordinator> FindCoordinator(KafkaConnection& connection, CoordinatorType type, const std::string& key);
+absl::StatusOr<std::map<std::string, Coordinator>> FindGroupCoordinators(KafkaConnection& connection,
+                                                                         std::span<const std::string> groups);
 
 struct ListedGroup {
-  std::string state;
+  std::string state;          // empty before Kafka 2.6
   std::string protocol_type;  // "consumer", "connect"; empty: it never had members
   std::string group_protocol;
 };
 using ListedGroups = std::map<std::string, ListedGroup>;  // by name
 
-// Aborted: the broker cannot list all of them now. Other errors are those of KafkaConnection::Exchange.
+// Aborted: the broker cannot list all of them now. Other errors are those of kafka::Call.
 absl::StatusOr<ListedGroups> ListGroups(KafkaConnection& connection);
 
 struct Member {
@@ -65,7 +67,9 @@ struct Committed {
   Offsets offsets;  // a partition without a commit is missing
   PartitionErrors errors;
   OffsetMetadata metadata = {};
+  bool maybe_unstable = false;  // despite `require_stable`, which Kafka serves from 2.5 on
 };
+// For any number of groups, in every version, without a round trip for each. `max_bytes` limits each response.
 absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection& coordinator,
                                                                 std::span<const std::string> groups,
                                                                 size_t max_bytes = kMaxResponseBytes,

@@ -25,7 +25,7 @@ absl::StatusOr<ListedOffsets> ListOffsets(KafkaConnection& leader,
     if (request.topics.empty() || request.topics.back().name != topic) request.topics.push_back({topic, {}});
     request.topics.back().partitions.push_back({.partition_index = id, .timestamp = time});
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(leader, request, {1, 6}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(leader, request));
   ListedOffsets listed;
   for (const auto& topic : response.topics) {
     for (const auto& p : topic.partitions) {

@@ -14,10 +14,9 @@ const LogDir* LogDirUsage::Holding(const broker::TopicPartition& name) const {
   return nullptr;
 }
 
-absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons) {
-  const Versions usable{1, with_cordons ? int16_t{5} : int16_t{4}};
+absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection) {
   SYNOD_ASSIGN_OR_RETURN(const auto response,
-                         CallNewest(connection, broker::protocol::DescribeLogDirsRequest(), usable, 64 << 20));
+                         Call(connection, broker::protocol::DescribeLogDirsRequest(), {.max_bytes = 64 << 20}));
   if (response.error_code != 0) return Refusal("cannot describe the log directories", response.error_code);
   LogDirUsage usage;
   for (const auto& result : response.results) {
@@ -37,7 +36,7 @@ absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool wi
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout) {
   const auto connection = KafkaConnection::Open(address, security, timeout);
-  auto usage = connection.ok() ? DescribeLogDirs(**connection, /*with_cordons=*/true) : connection.status();
+  auto usage = connection.ok() ? DescribeLogDirs(**connection) : connection.status();
   if (!usage.ok()) return absl::UnavailableError(absl::StrCat(address, ": ", usage.status().message()));
   return usage;
 }
@@ -50,7 +49,7 @@ absl::Status AlterReplicaLogDirs(KafkaConnection& connection, const LogDirMoves&
     request.dirs.emplace_back().path = path;
     for (const auto& [topic, partitions] : topics) request.dirs.back().topics.push_back({topic, partitions});
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 2));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   for (const auto& topic : response.results) {
     for (const auto& partition : topic.partitions) {
       if (partition.error_code != 0)

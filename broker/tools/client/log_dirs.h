@@ -31,10 +31,10 @@ struct LogDirUsage {
   const LogDir* Holding(const broker::TopicPartition& name) const;
 };
 
-// FailedPrecondition: the broker refused. `with_cordons` costs another request.
-absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection, bool with_cordons = false);
+// FailedPrecondition: the broker refused.
+absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection);
 
-// Asks the broker at host:port, with cordons. `timeout` limits each step: connecting, sending and every read.
+// Asks the broker at host:port. `timeout` limits each step: connecting, sending and every read.
 // Unavailable on any failure.
 absl::StatusOr<LogDirUsage> DescribeLogDirs(const std::string& address, const KafkaSecurity& security,
                                             absl::Duration timeout);

@@ -29,7 +29,7 @@ absl::StatusOr<Metadata> GetMetadata(KafkaConnection& connection, const TopicNam
     request.topics.emplace();
     for (const std::string& name : *topics) request.topics->push_back({{}, name});
   }
-  SYNOD_ASSIGN_OR_RETURN(auto response, CallNewest(connection, request, {1, 10}, max_bytes));
+  SYNOD_ASSIGN_OR_RETURN(auto response, Call(connection, request, {.max_bytes = max_bytes}));
   Metadata metadata;
   metadata.cluster_id = response.cluster_id.value_or("");
   metadata.controller = response.controller_id;

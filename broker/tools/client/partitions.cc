@@ -16,7 +16,7 @@ absl::StatusOr<PartitionOutcomes> DeleteRecords(KafkaConnection& leader,
     request.topics.back().partitions.push_back({partition.partition, offset});
     outcomes[partition] = {Code(broker::ErrorCode::kUnknownServerError), "the broker's response left it out"};
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(leader, request, {0, 2}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(leader, request));
   for (const auto& topic : response.topics) {
     for (const auto& result : topic.partitions) {
       Outcome& outcome = outcomes[{topic.name, result.partition_index}] = {result.error_code};
@@ -44,7 +44,7 @@ absl::StatusOr<PartitionOutcomes> ElectLeaders(KafkaConnection& controller, Elec
       topics.back().partitions.push_back(index);
     }
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(controller, request, {1, 2}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(controller, request));
   PartitionOutcomes outcomes;
   if (response.error_code != 0) return PartitionOutcomes{{{}, {response.error_code}}};
   for (const auto& topic : response.replica_election_results) {

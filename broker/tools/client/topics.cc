@@ -10,7 +10,7 @@ absl::StatusOr<Outcome> CreateTopic(KafkaConnection& controller, const NewTopic&
   request.timeout_ms = timeout_ms;
   request.topics.push_back({topic.name, topic.partitions, topic.replication_factor, {}, {}});
   for (const auto& [key, value] : topic.settings) request.topics[0].configs.push_back({key, value});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(controller, request, {0, 5}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(controller, request));
   return OnlyOutcome(response.topics);
 }
 
@@ -19,7 +19,7 @@ absl::StatusOr<Outcome> CreatePartitions(KafkaConnection& controller, const std:
   broker::protocol::CreatePartitionsRequest request;
   request.timeout_ms = timeout_ms;
   request.topics.push_back({topic, total, std::nullopt});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(controller, request, {0, 2}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(controller, request));
   return OnlyOutcome(response.results);
 }
 
@@ -27,7 +27,7 @@ absl::StatusOr<Outcome> DeleteTopic(KafkaConnection& controller, const std::stri
   broker::protocol::DeleteTopicsRequest request;
   request.timeout_ms = timeout_ms;
   request.topic_names = {topic};
-  SYNOD_ASSIGN_OR_RETURN(const auto response, CallNewest(controller, request, {0, 4}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(controller, request));
   return OnlyOutcome(response.responses);
 }
 

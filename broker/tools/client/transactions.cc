@@ -30,7 +30,7 @@ absl::StatusOr<Transactions> DescribeTransactions(KafkaConnection& connection, i
   for (const std::string& id : ids) {
     request.transactional_ids.push_back(id);
     if (request.transactional_ids.size() < kIdsPerRequest && &id != &ids.back()) continue;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, std::exchange(request, {}), 0));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, std::exchange(request, {})));
     for (const auto& found : response.transaction_states) {
       if (found.error_code == broker::Code(broker::ErrorCode::kTransactionalIdNotFound)) continue;
       all.error_code = found.error_code;
@@ -52,7 +52,7 @@ absl::StatusOr<Transactions> ListTransactions(KafkaConnection& connection, int32
                                               size_t limit) {
   broker::protocol::ListTransactionsRequest request;
   if (unfinished_only) request.state_filters = {"Ongoing", "PrepareCommit", "PrepareAbort"};
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 0));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, {.max_bytes = 64 << 20}));
   if (response.error_code != 0) return Transactions{{}, response.error_code};
   std::vector<std::string> ids;
   for (const auto& listed : response.transaction_states) {
@@ -77,7 +77,7 @@ absl::StatusOr<Outcome> AbortTransaction(KafkaConnection& connection, const Meta
     broker::protocol::InitProducerIdRequest request;
     request.transactional_id = transaction.id;
     request.transaction_timeout_ms = transaction.timeout_ms;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 4));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
     return Outcome{response.error_code};
   }
   broker::protocol::WriteTxnMarkersRequest request;
@@ -85,7 +85,7 @@ absl::StatusOr<Outcome> AbortTransaction(KafkaConnection& connection, const Meta
   marker.producer_id = transaction.producer_id;
   marker.producer_epoch = transaction.producer_epoch;
   marker.topics.push_back({partition->topic, {partition->partition}});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request, 1));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   if (response.markers.empty() || response.markers[0].topics.empty() ||
       response.markers[0].topics[0].partitions.empty())
     return absl::UnavailableError("the response is empty");

@@ -279,7 +279,7 @@ absl::StatusOr<RecordPosition> Produce(Cluster& cluster, const std::string& topi
   request.topic_data.push_back({topic, {{id, *batch}}});
   // The request points into `batch`.
   const Query<broker::protocol::ProduceResponse> produce = [request, batch](auto& to) {
-    return kafka::Call(to, request, 9);
+    return kafka::Call(to, request);
   };
   SYNOD_ASSIGN_OR_RETURN(const auto response,
                          SendOnce(cluster, *found.metadata, found.topic->partitions.at(id).leader, produce));

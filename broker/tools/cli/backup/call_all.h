@@ -13,23 +13,21 @@ namespace synod::cli {
 
 // Calls `take(broker, response)` for each, with a StatusOr. Records in it last until that returns.
 template <typename Request, typename Take>
-void CallAll(BrokerConnections& brokers, const std::map<int32_t, Request>& requests, kafka::Versions usable,
-             const Take& take) {
+void CallAll(BrokerConnections& brokers, const std::map<int32_t, Request>& requests, const Take& take) {
   using Response = typename Request::Response;
   constexpr size_t kResponseBytesMax = kafka::kMaxResponseBytes + (16 << 20);  // the largest batch, and some more
-  std::map<int32_t, absl::StatusOr<int16_t>> versions;
+  using Sent = absl::StatusOr<kafka::PreparedCall<Request>>;
+  std::map<int32_t, Sent> calls;
   for (const auto& entry : requests) {
-    versions[entry.first] = brokers.Ask(entry.first, [&](kafka::KafkaConnection& to) -> absl::StatusOr<int16_t> {
-      SYNOD_ASSIGN_OR_RETURN(const int16_t version, kafka::VersionOf<Request>(to, usable));
-      SYNOD_RETURN_IF_ERROR(kafka::SendRequest(to, entry.second, version));
-      return version;
-    });
+    calls.emplace(entry.first, brokers.Ask(entry.first, [&](kafka::KafkaConnection& to) -> Sent {
+      SYNOD_ASSIGN_OR_RETURN(auto call, kafka::PreparedCall<Request>::For(to, entry.second));
+      SYNOD_RETURN_IF_ERROR(call.Send());
+      return call;
+    }));
   }
-  for (const auto& entry : versions) {
+  for (const auto& entry : calls) {
     std::string frame;
-    const auto receive = [&](kafka::KafkaConnection& from) {
-      return kafka::ReceiveResponse<Response>(from, *entry.second, kResponseBytesMax, &frame);
-    };
+    const auto receive = [&](kafka::KafkaConnection&) { return entry.second->Receive(kResponseBytesMax, &frame); };
     take(entry.first,
          entry.second.ok() ? brokers.Ask(entry.first, receive) : absl::StatusOr<Response>(entry.second.status()));
   }

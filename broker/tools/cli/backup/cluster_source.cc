@@ -185,24 +185,23 @@ bool ClusterSource::Fetch(std::span<const Wish> wishes, Take take) {
                                                         .partition_max_bytes = kBackupPartitionBytes});
   }
   int32_t throttle_ms = 0;
-  CallAll(brokers_, requests, {11, 12},
-          [&](int32_t leader, const absl::StatusOr<broker::protocol::FetchResponse>& response) {
-            absl::Status status = response.status();
-            if (status.ok() && response->error_code != 0) status = kafka::Refusal("Fetch", response->error_code);
-            if (!status.ok()) {
-              for (const auto& [name, i] : open[leader]) take(i, status);
-              return;
-            }
-            throttle_ms = std::max(throttle_ms, response->throttle_time_ms);
-            for (const auto& topic : response->responses) {
-              for (const auto& answer : topic.partitions) {
-                const auto asked = open[leader].extract({topic.topic, answer.partition_index});
-                if (asked.empty()) continue;
-                answer.error_code != 0 ? take(asked.mapped(), kafka::Refusal("Fetch", answer.error_code))
-                                       : take(asked.mapped(), answer.records.value_or(""));
-              }
-            }
-          });
+  CallAll(brokers_, requests, [&](int32_t leader, const absl::StatusOr<broker::protocol::FetchResponse>& response) {
+    absl::Status status = response.status();
+    if (status.ok() && response->error_code != 0) status = kafka::Refusal("Fetch", response->error_code);
+    if (!status.ok()) {
+      for (const auto& [name, i] : open[leader]) take(i, status);
+      return;
+    }
+    throttle_ms = std::max(throttle_ms, response->throttle_time_ms);
+    for (const auto& topic : response->responses) {
+      for (const auto& answer : topic.partitions) {
+        const auto asked = open[leader].extract({topic.topic, answer.partition_index});
+        if (asked.empty()) continue;
+        answer.error_code != 0 ? take(asked.mapped(), kafka::Refusal("Fetch", answer.error_code))
+                               : take(asked.mapped(), answer.records.value_or(""));
+      }
+    }
+  });
   absl::SleepFor(absl::Milliseconds(std::min(throttle_ms, kThrottleMsMax)));
   return throttle_ms > 0;
 }

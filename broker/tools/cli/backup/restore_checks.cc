@@ -59,7 +59,7 @@ class RestoreChecks {
     request.topics.emplace();
     for (const RestoredTopic& topic : plan_.topics) request.topics->push_back({{}, topic.name});
     SYNOD_ASSIGN_OR_RETURN(const auto response, brokers_.AskAny([&](auto& to) {
-      return kafka::CallNewest(to, request, {8, 10}, kafka::kMaxResponseBytes);
+      return kafka::Call(to, request, {.max_bytes = kafka::kMaxResponseBytes});
     }));
     may_alter_ = !Lacks(response.cluster_authorized_operations, Operation::kAlter);
     for (const auto& topic : response.topics) {

@@ -18,7 +18,7 @@ using GroupErrors = std::map<std::string, int16_t>;  // by group; 0: it is done
 template <typename Ask>
 absl::StatusOr<std::vector<std::string>> AskCoordinatorsOf(BrokerConnections& brokers, const RestoredGroups& groups,
                                                            const Ask& ask) {
-  constexpr size_t kGroupsAtOnce = 100;
+  constexpr size_t kGroupsAtOnce = 1000;
   std::set<std::string> open;
   for (const auto& [name, offsets] : groups) open.insert(name);
   std::vector<std::string> denied;
@@ -39,14 +39,13 @@ absl::StatusOr<std::vector<std::string>> AskCoordinatorsOf(BrokerConnections& br
   return brokers.Retry([&]() -> absl::StatusOr<std::vector<std::string>> {
     if (open.empty()) return denied;
     failure = absl::AbortedError("a group's coordinator has not answered");
-    broker::protocol::FindCoordinatorRequest request;
-    request.coordinator_keys.assign(open.begin(), open.end());
-    SYNOD_ASSIGN_OR_RETURN(const auto found, RetryIfUnavailable(brokers.AskAny([&](auto& to) {
-                             return kafka::CallNewest(to, request, {4, 4});
-                           })));
+    const std::vector<std::string> keys(open.begin(), open.end());
+    SYNOD_ASSIGN_OR_RETURN(
+        const auto found,
+        RetryIfUnavailable(brokers.AskAny([&](auto& to) { return kafka::FindGroupCoordinators(to, keys); })));
     std::map<int32_t, std::vector<std::string>> by_broker;
-    for (const auto& entry : found.coordinators)
-      entry.error_code == 0 ? by_broker[entry.node_id].push_back(entry.key) : settle(entry.key, entry.error_code);
+    for (const auto& [group, coordinator] : found)
+      coordinator.error_code == 0 ? by_broker[coordinator.id].push_back(group) : settle(group, coordinator.error_code);
     for (const auto& [id, names] : by_broker) {
       for (size_t first = 0; first < names.size(); first += kGroupsAtOnce) {
         const auto some = std::span(names).subspan(first, std::min(kGroupsAtOnce, names.size() - first));
@@ -84,7 +83,7 @@ absl::StatusOr<GroupObstacles> FindGroupObstacles(BrokerConnections& brokers, co
     broker::protocol::DescribeGroupsRequest request;
     request.groups.assign(names.begin(), names.end());
     request.include_authorized_operations = true;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::CallNewest(to, request, {3, 5}));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(to, request));
     GroupErrors errors;
     for (const auto& group : response.groups) {
       const bool denied = group.error_code == 0 && group.authorized_operations >= 0 &&
@@ -116,22 +115,17 @@ absl::StatusOr<std::map<std::string, Offsets>> CurrentOffsetsOf(BrokerConnection
 }
 
 absl::Status CommitRestoredGroups(BrokerConnections& brokers, const RestoredGroups& groups) {
-  // A request holds one group, so several are sent before the first response is read.
   const auto commit = [&](kafka::KafkaConnection& to, auto names) -> absl::StatusOr<GroupErrors> {
-    using Request = broker::protocol::OffsetCommitRequest;
-    SYNOD_ASSIGN_OR_RETURN(const int16_t version, kafka::VersionOf<Request>(to, {2, 8}));
-    for (const std::string& name : names)
-      SYNOD_RETURN_IF_ERROR(kafka::SendRequest(to, CommitRequestFor(*groups.find(name)), version));
+    std::vector<broker::protocol::OffsetCommitRequest> requests;
+    for (const std::string& name : names) requests.push_back(CommitRequestFor(*groups.find(name)));
     GroupErrors errors;
-    for (const std::string& name : names) {
-      std::string frame;
-      SYNOD_ASSIGN_OR_RETURN(const auto response,
-                             kafka::ReceiveResponse<Request::Response>(to, version, kafka::kMaxResponseBytes, &frame));
-      int16_t& error_code = errors[name];
+    const auto take = [&](size_t i, const broker::protocol::OffsetCommitResponse& response) {
+      int16_t& error_code = errors[names[i]];
       for (const auto& topic : response.topics) {
         for (const auto& partition : topic.partitions) error_code = error_code != 0 ? error_code : partition.error_code;
       }
-    }
+    };
+    SYNOD_RETURN_IF_ERROR(kafka::CallEach(to, requests, take).status());
     return errors;
   };
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> denied, AskCoordinatorsOf(brokers, groups, commit));

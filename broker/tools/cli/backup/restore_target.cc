@@ -46,7 +46,7 @@ absl::StatusOr<std::map<std::string, kafka::Outcome>> SendWishes(BrokerConnectio
   if (request.topics.empty()) return outcomes;
   request.timeout_ms = brokers.timeout_ms();
   SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.SendOnce(ControllerOf(brokers), [&](auto& to) {
-    return kafka::CallNewest(to, request, {5, 5}, kafka::kMaxResponseBytes);
+    return kafka::Call(to, request, {.max_bytes = kafka::kMaxResponseBytes});
   }));
   for (const auto& topic : response.topics) outcomes[topic.name] = {topic.error_code, topic.error_message.value_or("")};
   return outcomes;
@@ -103,7 +103,7 @@ absl::StatusOr<std::vector<int64_t>> AppendToRestoredTopics(BrokerConnections& b
       request.topic_data.back().partition_data.push_back(
           {name.partition, appends[i].batches, appends[i].start, appends[i].end});
     }
-    CallAll(brokers, requests, {9, 9}, [&](int32_t, const absl::StatusOr<ProduceResponse>& response) {
+    CallAll(brokers, requests, [&](int32_t, const absl::StatusOr<ProduceResponse>& response) {
       const auto fail = [&failure](const absl::Status& status) {
         if (absl::IsAborted(failure)) failure = status;
       };

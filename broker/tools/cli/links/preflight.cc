@@ -26,8 +26,11 @@ class LinkPreflight {
       : link_(command->options.link), source_(*command->source), local_(*command->local), topics_(topics) {}
 
   absl::StatusOr<LinkFindings> Run() {
-    const auto versions = [](auto& to) { return kafka::VersionOf<broker::protocol::MetadataRequest>(to, {9, 12}); };
-    if (absl::IsFailedPrecondition(source_.AskAny(versions).status()))
+    SYNOD_ASSIGN_OR_RETURN(const bool recent, source_.AskAny([](kafka::KafkaConnection& to) {
+      return to.Serves(static_cast<int16_t>(broker::protocol::ApiKey::kMetadata),
+                       broker::protocol::kLinkSourceMetadata);
+    }));
+    if (!recent)
       return absl::FailedPreconditionError("a link needs Kafka 2.4 or later; use MirrorMaker for this source");
     if (topics_.empty())
       found_.warnings.push_back("no topic that these credentials may describe matches '" + link_.topics + "'");
@@ -186,9 +189,7 @@ class LinkPreflight {
 
   absl::Status CheckUsers() {
     const broker::protocol::DescribeUserScramCredentialsRequest all;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) {
-      return kafka::CallNewest(to, all, {0, 0});
-    }));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) { return kafka::Call(to, all); }));
     if (response.error_code != 0) return kafka::Refusal("the source", response.error_code);
     std::vector<std::string> users(response.results.size());
     std::ranges::transform(response.results, users.begin(), [](const auto& result) { return result.user; });
@@ -199,9 +200,7 @@ class LinkPreflight {
 
   absl::Status CheckQuotas() {
     const broker::protocol::DescribeClientQuotasRequest all;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) {
-      return kafka::CallNewest(to, all, {0, 1});
-    }));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) { return kafka::Call(to, all); }));
     if (response.error_code != 0) return kafka::Refusal("the source", response.error_code);
     std::vector<std::string> owners;
     for (size_t i = 0; response.entries.has_value() && i < response.entries->size(); ++i) {

@@ -47,7 +47,7 @@ int ListDisks(Environment& env, BrokerConnections& connections, const StoredClus
       {"BROKER", "PATH", "REPLICAS", "INCOMING", "SIZE", "FREE", "CAPACITY", "STATE"}};
   int code = kExitOk;
   for (const int32_t id : ids) {
-    const auto usage = connections.Ask(id, [](auto& to) { return kafka::DescribeLogDirs(to, /*with_cordons=*/true); });
+    const auto usage = connections.Ask(id, [](auto& to) { return kafka::DescribeLogDirs(to); });
     if (!usage.ok()) {
       code = env.Fail(usage.status());
       continue;
@@ -99,7 +99,7 @@ struct Emptying {
 absl::StatusOr<EmptyingPlan> MoveUntilEmpty(Environment& env, kafka::KafkaConnection& connection, const Emptying& job) {
   Interrupts interrupts;
   const auto look = [&]() -> absl::StatusOr<EmptyingPlan> {
-    SYNOD_ASSIGN_OR_RETURN(const auto usage, kafka::DescribeLogDirs(connection, /*with_cordons=*/true));
+    SYNOD_ASSIGN_OR_RETURN(const auto usage, kafka::DescribeLogDirs(connection));
     return PlanEmptying(usage, job.path, job.slow);
   };
   SYNOD_ASSIGN_OR_RETURN(EmptyingPlan plan, look());
