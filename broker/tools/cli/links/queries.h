@@ -1,4 +1,5 @@
-// What `synod link` asks of either cluster. All use the metadata that `brokers` has.
+// What `synod link` asks of either cluster. All use the metadata that `brokers` has, and ask the brokers at once. None
+// takes a round trip for each partition, topic or group.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +16,7 @@
 namespace synod::cli {
 
 broker::TopicId IdOfTopic(const kafka::Topic& topic);
+std::vector<int32_t> OnlineBrokers(const BrokerConnections& brokers);
 // Sorted, if `topics` are. A missing topic has none.
 std::vector<TopicPartition> PartitionsOfTopics(const BrokerConnections& brokers,
                                                const std::vector<std::string>& topics);
@@ -22,13 +24,27 @@ std::vector<TopicPartition> PartitionsOfTopics(const BrokerConnections& brokers,
 absl::StatusOr<Offsets> AllOffsets(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                    int64_t time, kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
 
-// The batch that has `offset`; nullopt: it was deleted or compacted. Unimplemented: it has an old message format.
-absl::StatusOr<std::optional<broker::BatchHeader>> BatchAt(BrokerConnections& brokers, const TopicPartition& partition,
-                                                           int64_t offset);
-// The largest leader epoch of the log that is not above `epoch`, and where it ends. Offset -1: there is none.
-absl::StatusOr<broker::cluster::LogPosition> EndOfLeaderEpoch(BrokerConnections& brokers,
-                                                              const TopicPartition& partition,
-                                                              broker::LeaderEpoch epoch);
+// nullopt: it was deleted or compacted. Unimplemented: it has an old message format. PermissionDenied, or Unavailable.
+using FoundBatch = absl::StatusOr<std::optional<broker::BatchHeader>>;
+// For each partition, the batch that has its offset. Every one is downloaded whole.
+std::map<TopicPartition, FoundBatch> BatchesAt(BrokerConnections& brokers, const Offsets& offsets);
+
+using LeaderEpochs = std::map<TopicPartition, broker::LeaderEpoch>;
+using LogPositions = std::map<TopicPartition, broker::cluster::LogPosition>;
+// For each partition, the largest leader epoch of its log that is not above the given one, and where that ends. Offset
+// -1: there is none.
+absl::StatusOr<LogPositions> EndsOfLeaderEpochs(BrokerConnections& brokers, const LeaderEpochs& epochs);
+
+// The same for one partition.
+inline FoundBatch BatchAt(BrokerConnections& brokers, const TopicPartition& partition, int64_t offset) {
+  return BatchesAt(brokers, {{partition, offset}}).at(partition);
+}
+inline absl::StatusOr<broker::cluster::LogPosition> EndOfLeaderEpoch(BrokerConnections& brokers,
+                                                                     const TopicPartition& partition,
+                                                                     broker::LeaderEpoch epoch) {
+  SYNOD_ASSIGN_OR_RETURN(const LogPositions ends, EndsOfLeaderEpochs(brokers, {{partition, epoch}}));
+  return ends.at(partition);
+}
 
 struct PartitionProducer {
   TopicPartition partition;
@@ -40,13 +56,18 @@ absl::StatusOr<std::vector<PartitionProducer>> ProducersOf(BrokerConnections& br
 
 struct ReadingGroup {
   Offsets offsets;
-  bool active = false;  // it has members
+  bool active = false;          // it has members
+  bool reads_others = false;    // it also has offsets in topics that were not asked for
+  bool share = false;           // a share group has no such offsets
+  bool maybe_unstable = false;  // `stable` needs Kafka 2.5
 };
-// The selected groups that have committed offsets in the sorted `topics`, with those offsets. `stable`: it is
-// Unavailable while a transaction has offsets pending for a group without members.
-absl::StatusOr<std::map<std::string, ReadingGroup>> GroupsReading(BrokerConnections& brokers,
-                                                                  const broker::cluster::LinkSelection& selection,
-                                                                  const std::vector<std::string>& topics,
-                                                                  bool stable = false);
+using ReadingGroups = std::map<std::string, ReadingGroup>;
+// Every group that the brokers list. The selected ones come with their committed offsets in the sorted `topics`.
+// `stable`: it is Unavailable while a transaction has offsets pending for a group without members.
+absl::StatusOr<ReadingGroups> AllGroups(BrokerConnections& brokers, const broker::cluster::LinkSelection& selection,
+                                        const std::vector<std::string>& topics, bool stable = false);
+// Those of them that have offsets.
+absl::StatusOr<ReadingGroups> GroupsReading(BrokerConnections& brokers, const broker::cluster::LinkSelection& selection,
+                                            const std::vector<std::string>& topics, bool stable = false);
 
 }  // namespace synod::cli
