@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/model/ids.h"
+
 namespace synod::broker::cluster {
 
 // The reasons of faults. docs/links.md says what to do about each.
@@ -33,7 +35,8 @@ struct LinkFault {
 
 struct LinkLag {
   int64_t records = 0;
-  int64_t seconds = 0;  // since the copy last had all that the source had
+  int64_t seconds = 0;    // since the copy last had all that the source had
+  bool at_least = false;  // the source may have more records than the copy knows of
 
   void Add(const LinkLag& other);
 };
@@ -42,16 +45,21 @@ struct LinkLag {
 struct LinkReport {
   static constexpr size_t kFaultsMax = 100;
   static constexpr size_t kTopicsMax = 500;
+  static constexpr size_t kPartitionsMax = 2000;
 
+  bool paused = false;  // as the link's znode says; it is not stored with the report
   int64_t partitions = 0;
-  int64_t watched = 0;  // promoted partitions whose end the source has told in the last round
+  int64_t leaderless = 0;  // further partitions, which the controller lists with an unknown lag
+  int64_t watched = 0;     // promoted partitions whose end the source has told in the last round
   LinkLag lag;
   std::map<std::string, LinkLag> lagging;  // by topic
+  std::map<TopicPartition, LinkLag> lagging_partitions;
+  bool topics_cut = false, partitions_cut = false;  // what those two lack may lag too
   std::vector<LinkFault> faults;
   std::map<std::string, int64_t> fault_counts;  // by reason
 
   void Add(LinkFault fault);
-  void AddLag(const std::string& topic, const LinkLag& more);
+  void AddLag(const TopicPartition& partition, LinkLag more);
   int64_t CountFaults() const;
 };
 using LinkReports = std::map<std::string, LinkReport>;  // by link

@@ -2,26 +2,51 @@
 
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <tuple>
 
 namespace synod::broker::cluster {
+namespace {
+
+using LinkPatterns = std::vector<std::shared_ptr<const RE2>>;
+
+LinkPatterns CompileLinkPatterns(const std::string& selection, const std::vector<std::string>& exclusions) {
+  LinkPatterns patterns = {std::make_shared<RE2>(selection, RE2::Quiet)};
+  for (const std::string& exclusion : exclusions) patterns.push_back(std::make_shared<RE2>(exclusion, RE2::Quiet));
+  return patterns;
+}
+
+bool IsExcludedBy(const LinkPatterns& patterns, const std::string& name) {
+  return std::any_of(patterns.begin() + 1, patterns.end(),
+                     [&name](const auto& pattern) { return !pattern->ok() || RE2::FullMatch(name, *pattern); });
+}
+
+}  // namespace
 
 LinkSelection::LinkSelection(const Link& link)
-    : topics_(std::make_shared<RE2>(link.topics, RE2::Quiet)),
-      groups_(std::make_shared<RE2>(link.groups, RE2::Quiet)) {}
+    : topics_(CompileLinkPatterns(link.topics, link.excluded_topics)),
+      groups_(CompileLinkPatterns(link.groups, link.excluded_groups)) {}
 
 absl::Status LinkSelection::status() const {
-  const RE2& pattern = topics_->ok() ? *groups_ : *topics_;
-  if (pattern.ok()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("'", pattern.pattern(), "' is not a regular expression (",
-                                                 pattern.error(), "); '.*' matches all names"));
+  for (const Patterns* patterns : {&topics_, &groups_}) {
+    for (const auto& pattern : *patterns) {
+      if (pattern->ok()) continue;
+      return absl::InvalidArgumentError(absl::StrCat("'", pattern->pattern(), "' is not a regular expression (",
+                                                     pattern->error(), "); '.*' matches all names"));
+    }
+  }
+  return absl::OkStatus();
 }
 
 bool LinkSelection::HasTopic(const std::string& name) const {
-  return !name.starts_with("__") && RE2::FullMatch(name, *topics_);
+  return !name.starts_with("__") && RE2::FullMatch(name, *topics_.front()) && !ExcludesTopic(name);
 }
 
-bool LinkSelection::HasGroup(const std::string& name) const { return !name.empty() && RE2::FullMatch(name, *groups_); }
+bool LinkSelection::HasGroup(const std::string& name) const {
+  return !name.empty() && RE2::FullMatch(name, *groups_.front()) && !IsExcludedBy(groups_, name);
+}
+
+bool LinkSelection::ExcludesTopic(const std::string& name) const { return IsExcludedBy(topics_, name); }
 
 const std::vector<std::string>& CopiedSettings() {
   static const auto* const kNames = new std::vector<std::string>{"cleanup.policy",

@@ -17,7 +17,7 @@ class RE2;
 
 namespace synod::broker::cluster {
 
-// The patterns match whole names. An invalid one matches nothing.
+// The patterns match whole names, and an exclusion wins. With an invalid pattern, its kind of names is not selected.
 class LinkSelection {
  public:
   explicit LinkSelection(const Link& link);
@@ -25,10 +25,18 @@ class LinkSelection {
   // Never a name that begins with "__".
   bool HasTopic(const std::string& name) const;
   bool HasGroup(const std::string& name) const;
+  // A following topic that is excluded stays read-only, and gets nothing from the source.
+  bool ExcludesTopic(const std::string& name) const;
 
  private:
-  std::shared_ptr<const re2::RE2> topics_, groups_;
+  using Patterns = std::vector<std::shared_ptr<const re2::RE2>>;  // the selection, and then the exclusions
+  Patterns topics_, groups_;
 };
+
+// Whether it needs the feature link.changes. Release 0.4 can then not read it, and so cannot undo the changes.
+inline bool UsesLinkChanges(const Link& link) {
+  return link.paused || !link.excluded_topics.empty() || !link.excluded_groups.empty();
+}
 
 // The topic settings whose effective values follow the source's.
 const std::vector<std::string>& CopiedSettings();

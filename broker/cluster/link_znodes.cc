@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/znode_json.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/status_macros.h"
@@ -17,12 +18,21 @@ bool HasFlag(const Parsed& object, const char* name) {
   return value != nullptr && *value == true;
 }
 
-absl::StatusOr<Parsed> ParseLinkZnode(std::string_view data) {
+absl::StatusOr<Parsed> ParseLinkZnode(std::string_view data, int32_t newest = 1) {
   SYNOD_ASSIGN_OR_RETURN(Parsed json, ParseObject(data));
   int32_t version = 0;
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "version", &version));
-  if (version != 1) return Wrong(absl::StrCat("version ", version, " needs a later release"));
+  if (version < 1 || version > newest) return Wrong(absl::StrCat("version ", version, " needs a later release"));
   return absl::StatusOr<Parsed>(absl::in_place, std::move(json));
+}
+
+absl::Status ReadLinkPatterns(const Parsed& object, const char* name, std::vector<std::string>* patterns) {
+  const Parsed* const list = Member(object, name);
+  if (list == nullptr) return absl::OkStatus();
+  if (!list->is_array() || !std::ranges::all_of(*list, &Parsed::is_string))
+    return Wrong(absl::StrCat("\"", name, "\" is not an array of strings"));
+  for (const Parsed& pattern : *list) patterns->push_back(pattern.get<std::string>());
+  return absl::OkStatus();
 }
 
 Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
@@ -31,6 +41,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
   if (partition.stale) json["stale"] = true;
   if (partition.current_ms > 0) json["current_ms"] = partition.current_ms;
   if (partition.promoted_at >= 0) json["promoted_at"] = partition.promoted_at;
+  if (partition.restart_epoch != kNoEpoch) json["restart_epoch"] = partition.restart_epoch.value();
   if (partition.rewind_offset >= 0) {
     json["rewind_offset"] = partition.rewind_offset;
     json["rewind_epoch"] = partition.rewind_epoch.value();
@@ -40,7 +51,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
 
 absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   if (!json.is_object()) return Wrong("a partition is not an object");
-  int32_t index = 0, epoch = -1;
+  int32_t index = 0, epoch = -1, restart_epoch = -1;
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "partition", &index));
   LinkedPartition& partition = topic->partitions[index];
   const auto optional = [&json](const char* name, auto* out) {
@@ -50,7 +61,11 @@ absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   SYNOD_RETURN_IF_ERROR(optional("promoted_at", &partition.promoted_at));
   SYNOD_RETURN_IF_ERROR(optional("rewind_offset", &partition.rewind_offset));
   SYNOD_RETURN_IF_ERROR(optional("rewind_epoch", &epoch));
+  SYNOD_RETURN_IF_ERROR(optional("restart_epoch", &restart_epoch));
   partition.rewind_epoch = LeaderEpoch(epoch);
+  partition.restart_epoch = LeaderEpoch(restart_epoch);
+  // Otherwise every election would empty the log again.
+  if (partition.restart_epoch > topic->epoch_floor) return Wrong("\"restart_epoch\" is above \"epoch_floor\"");
   partition.unconfirmed = HasFlag(json, "unconfirmed");
   partition.stale = HasFlag(json, "stale");
   return partition.current_ms < 0 ? Wrong("\"current_ms\" is negative") : absl::OkStatus();
@@ -68,22 +83,31 @@ std::string LinkPath(const std::string& name) { return std::string(kLinksPath) +
 std::string LinkedTopicPath(const TopicId& id) { return std::string(kLinkedTopicsPath) + "/" + id.ToString(); }
 
 std::string EncodeLink(const Link& link) {
-  return Text({{"version", 1},
+  Json json = {{"version", UsesLinkChanges(link) ? 2 : 1},
                {"source_cluster", link.source_cluster},
                {"topics", link.topics},
                {"groups", link.groups},
                {"acls", link.acls},
                {"ended", link.ended},
                {"replication_factor", link.replication_factor},
-               {"throttle", link.throttle}});
+               {"throttle", link.throttle}};
+  if (link.paused) json["paused"] = true;
+  if (!link.excluded_topics.empty()) json["excluded_topics"] = link.excluded_topics;
+  if (!link.excluded_groups.empty()) json["excluded_groups"] = link.excluded_groups;
+  return Text(json);
 }
 
 absl::StatusOr<Link> DecodeLink(std::string_view data, int32_t version) {
-  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseLinkZnode(data));
-  Link link{.acls = HasFlag(json, "acls"), .ended = HasFlag(json, "ended"), .version = version};
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseLinkZnode(data, /*newest=*/2));
+  Link link{.paused = HasFlag(json, "paused"),
+            .acls = HasFlag(json, "acls"),
+            .ended = HasFlag(json, "ended"),
+            .version = version};
   SYNOD_RETURN_IF_ERROR(ReadText(json, "source_cluster", &link.source_cluster));
   SYNOD_RETURN_IF_ERROR(ReadText(json, "topics", &link.topics));
   SYNOD_RETURN_IF_ERROR(ReadText(json, "groups", &link.groups));
+  SYNOD_RETURN_IF_ERROR(ReadLinkPatterns(json, "excluded_topics", &link.excluded_topics));
+  SYNOD_RETURN_IF_ERROR(ReadLinkPatterns(json, "excluded_groups", &link.excluded_groups));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "replication_factor", &link.replication_factor));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "throttle", &link.throttle));
   return link;

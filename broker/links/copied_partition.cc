@@ -195,7 +195,8 @@ void CopiedPartition::AddTo(cluster::LinkReport* report) {
   // A new leader knows only a much earlier time.
   lag.seconds = std::min(lag.seconds, absl::ToInt64Seconds(now - began_at_));
   ++report->partitions;
-  report->AddLag(name_.topic, lag);
+  lag.at_least = !routed_ || !cursor_.verified();
+  report->AddLag(name_, lag);
   cluster::LinkFault fault = fault_;
   if (cursor_.state().stale) {
     fault = {cluster::kLinkStale,

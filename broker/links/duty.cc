@@ -9,7 +9,7 @@ namespace synod::broker::links {
 
 const cluster::LinkedTopic* LinkContext::Following(const std::string& topic) const {
   const cluster::LinkedTopic* const linked = cluster::FollowingTopic(*image, topic);
-  return linked != nullptr && linked->link == name ? linked : nullptr;
+  return linked != nullptr && linked->link == name && !selection.ExcludesTopic(topic) ? linked : nullptr;
 }
 
 void LinkContext::LogFault(const cluster::LinkFault& fault) const {
@@ -19,7 +19,7 @@ void LinkContext::LogFault(const cluster::LinkFault& fault) const {
 Duty::Duty(const LinkContext* context) : context_(*context) { Schedule(absl::ZeroDuration()); }
 
 void Duty::Schedule(absl::Duration delay) {
-  context_.executor->PostAfter(delay, Then([this] { Run(); }));
+  context_.executor->PostAfter(delay, Then([this] { context_.link().paused ? RunPaused() : Run(); }));
 }
 
 void Duty::Close() {
@@ -48,9 +48,14 @@ bool Duty::Failed(const absl::Status& status) {
 
 // One failed round is normal when a broker of the source restarts.
 void Duty::AddTo(cluster::LinkReport* report) const {
+  std::map<std::string, int64_t> unlisted = last_.fault_counts;
+  if (!was_unreachable_) unlisted.erase(cluster::kLinkUnreachable);
   for (const cluster::LinkFault& fault : last_.faults) {
-    if (was_unreachable_ || fault.reason != cluster::kLinkUnreachable) report->Add(fault);
+    if (!unlisted.contains(fault.reason)) continue;
+    report->Add(fault);
+    --unlisted[fault.reason];
   }
+  for (const auto& [reason, count] : unlisted) report->fault_counts[reason] += count;
 }
 
 void Duty::CheckInvariants() const {

@@ -7,6 +7,7 @@
 
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/link_report.h"
+#include "broker/cluster/link_rules.h"
 #include "broker/handlers/metadata/admin_parts.h"
 #include "broker/links/source.h"
 #include "broker/model/event_log.h"
@@ -21,16 +22,18 @@ struct LinkContext : handlers::AdminParts {
   EventLog* events = nullptr;
   Source* source = nullptr;
   std::string name;
+  cluster::LinkSelection selection;  // of link()
 
   const cluster::Link& link() const { return image->links().all().at(name); }
-  // Null unless the topic follows this link.
+  // Null unless the topic follows this link, and is not excluded.
   const cluster::LinkedTopic* Following(const std::string& topic) const;
   // Makes a transaction fail if a command has changed the link or its topics since this image.
   cluster::Write Unchanged() const { return cluster::Write::Check(cluster::LinkPath(name), link().version); }
   void LogFault(const cluster::LinkFault& fault) const;
 };
 
-// Loop thread only. A round begins synod.link.sync.interval.ms after the last one has ended.
+// Loop thread only. A round begins synod.link.sync.interval.ms after the last one has ended. While the link is paused,
+// RunPaused takes the place of Run.
 // Invariants: a timer or a callback is always outstanding, so the rounds never stop. Every fault has a reason.
 class Duty {
  public:
@@ -42,6 +45,7 @@ class Duty {
 
  protected:
   virtual void Run() = 0;
+  virtual void RunPaused() {}
   // Binds a callback, which must be called once. The round ends with the last of them.
   template <typename Function>
   auto Then(Function function) {

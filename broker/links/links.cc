@@ -17,19 +17,38 @@ namespace {
 
 constexpr absl::Duration kLinkReportInterval = absl::Seconds(2);
 
+// What the brokers that are concerned cannot report themselves.
+void AddControllersView(const LinkContext& context, cluster::LinkReport* report) {
+  const cluster::ClusterImage& image = *context.image;
+  if (cluster::UsesLinkChanges(context.link()) && !cluster::IsInForce(image, cluster::kLinkChangesFeature)) {
+    report->Add({cluster::kLinkBlocked,
+                 "a broker lacks the feature link.changes, and may copy nothing; upgrade or retire it, or resume the "
+                 "link and end its exclusions"});
+  }
+  for (const auto& [id, linked] : image.links().topics()) {
+    if (context.Following(linked.name) != &linked) continue;
+    const std::vector<cluster::PartitionInfo>& partitions = image.topic(linked.name)->partitions;
+    for (int32_t i = 0; i < std::ssize(partitions); ++i) {
+      if (partitions[i].state.has_value() && image.brokers().contains(partitions[i].state->leader)) continue;
+      ++report->leaderless;
+      report->AddLag({linked.name, i}, {.at_least = true});
+    }
+  }
+}
+
 }  // namespace
 
 struct Links::Running {
   Running(const Parts& parts, EventLog* events, const std::string& name, const cluster::Link& link)
       : source_cluster(link.source_cluster),
         source(parts.sources, parts.admin.executor, name, source_cluster),
-        context{parts.admin, parts.clock, events, &source, name},
+        context{parts.admin, parts.clock, events, &source, name, cluster::LinkSelection(link)},
         records(&context, parts.replicas),
         offsets(&context, parts.groups, parts.peers) {}
 
   const std::string source_cluster;
   Source source;
-  const LinkContext context;
+  LinkContext context;
   RecordCopier records;
   OffsetCopier offsets;
   std::vector<std::unique_ptr<Duty>> of_controller;
@@ -54,6 +73,7 @@ void Links::OnImage(const cluster::ImageDelta& delta) {
   for (const auto& [name, link] : all) {
     std::unique_ptr<Running>& running = running_[name];
     if (running == nullptr) running = std::make_unique<Running>(parts_, &events_, name, link);
+    if (delta.links) running->context.selection = cluster::LinkSelection(link);
     if (!delta.partitions.empty() || !delta.topic_configs.empty()) running->records.OnLeadersChanged();
     // Their writes are conditional or repeatable, so a former controller does no harm.
     if (image.controller().broker != parts_.admin.options->id) {
@@ -71,6 +91,7 @@ void Links::Report() {
   reports_.clear();
   for (const auto& [name, link] : image.links().all()) {
     cluster::LinkReport& report = reports_[name];
+    report.paused = link.paused;
     if (!running_.contains(name)) {
       report.Add({cluster::kLinkBlocked, "a broker lacks the feature topic.links; upgrade or retire it"});
       continue;
@@ -79,6 +100,7 @@ void Links::Report() {
     if (const auto file = parts_.sources->Bootstrap(name); !file.ok() && !link.ended)
       report.Add({cluster::kLinkBlocked,
                   absl::StrCat("broker ", parts_.admin.options->id.value(), ": ", file.status().message())});
+    if (!running.of_controller.empty()) AddControllersView(running.context, &report);
     for (const auto& duty : running.of_controller) duty->AddTo(&report);
     running.offsets.AddTo(&report);
     running.records.AddTo(&report);

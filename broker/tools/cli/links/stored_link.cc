@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/link_groups.h"
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/status_macros.h"
@@ -20,6 +22,11 @@ bool FillsTransaction(const std::vector<client::Operation>& operations) {
   return operations.size() >= cluster::Store::kMaxWrites / 2 || bytes >= cluster::Store::kMaxBytes / 2;
 }
 
+// Also for a new link, because the tool of release 0.4 leaves them behind.
+client::Operation DeleteSeenGroups(const std::string& link) {
+  return client::Operation::DeleteTree(cluster::SeenGroupsPath(link), {.missing_ok = true});
+}
+
 }  // namespace
 
 std::vector<std::string> StoredLink::Following() const {
@@ -28,6 +35,11 @@ std::vector<std::string> StoredLink::Following() const {
     if (!topic.promoted) names.push_back(topic_name);
   }
   return names;
+}
+
+const StoredLink::Topic* StoredLink::Of(const std::string& topic, const broker::TopicId& source_id) const {
+  const auto found = topics.find(topic);
+  return found == topics.end() || found->second.IsReplacedBy(source_id) ? nullptr : &found->second;
 }
 
 absl::StatusOr<std::vector<std::string>> StoredLink::Select(const std::vector<std::string>& names) const {
@@ -68,7 +80,12 @@ absl::StatusOr<std::map<std::string, StoredLink>> LinkStore::ReadAll() {
     if (std::ranges::count(online, node.name, &client::ListEntry::name) > 0)
       cluster::AddLinkReports(node.data.value_or(""), &reports);
   }
-  for (auto& [name, link] : links) link.report = std::move(reports[name]);
+  for (auto& [name, link] : links) {
+    link.report = std::move(reports[name]);
+    const cluster::LinkSelection selection(link.link);
+    for (auto& [topic_name, topic] : link.topics)
+      topic.excluded = !topic.promoted && selection.ExcludesTopic(topic_name);
+  }
   return links;
 }
 
@@ -85,7 +102,8 @@ absl::Status LinkStore::Create(const StoredLink& link) {
   std::vector<client::Operation> operations = {
       client::Operation::Create(std::string(cluster::kLinksPath), "", if_missing),
       client::Operation::Create(std::string(cluster::kLinkedTopicsPath), "", if_missing),
-      client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link))};
+      client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link)),
+      DeleteSeenGroups(link.name)};
   for (const auto& [name, topic] : link.topics) {
     if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
     operations.push_back(
@@ -125,6 +143,7 @@ absl::Status LinkStore::Delete(const StoredLink& link) {
     operations.push_back(client::Operation::Delete(cluster::LinkedTopicPath(topic.id), topic.version));
   }
   operations.push_back(client::Operation::Delete(cluster::LinkPath(link.name), link.link.version));
+  operations.push_back(DeleteSeenGroups(link.name));
   return Commit(std::move(operations), "the link");
 }
 
