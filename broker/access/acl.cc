@@ -64,8 +64,8 @@ std::optional<std::string> ProblemOfDeny(const ResourcePattern& resource, const 
     return absl::StrCat("the ", part, " '", Printable(value),
                         "' would never match, so nothing would be denied: ", advice);
   };
-  if (entry.host != kWildcard && !CanonicalAddress(entry.host).has_value())
-    return never_matches("host", entry.host, "use * or a single IP address");
+  if (entry.host != kWildcard && !IsRange(entry.host) && !CanonicalAddress(entry.host).has_value())
+    return never_matches("host", entry.host, "use *, an IP address or an address range");
   if (!entry.principal.starts_with(kUserPrefix))
     return never_matches("principal", entry.principal, "write User:NAME, with a capital U");
   const bool every_topic = resource.pattern == PatternType::kLiteral && resource.name == kWildcard;
@@ -135,6 +135,9 @@ std::optional<std::string> ProblemOfAcl(const ResourcePattern& resource, const A
   if (!IsPrincipal(entry.principal))
     return absl::StrCat("the principal '", Printable(entry.principal), "' must have the form User:NAME");
   if (entry.host.empty()) return "the host is empty; use * for all hosts";
+  if (IsRange(entry.host) && !AddressRange::Parse(entry.host).has_value())
+    return absl::StrCat("the host '", Printable(entry.host),
+                        "' is not an address range: write 10.0.0.0/8 for IPv4, or 2001:db8::/32 for IPv6");
   if (NameOf(entry.operation).empty())
     return absl::StrCat("operation ", static_cast<int>(entry.operation), " is not valid in an ACL");
   if (NameOf(entry.permission).empty()) return "the permission type of an ACL must be ALLOW or DENY";

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "coordinator/base/absl_view.h"
 
 namespace synod::broker::access {
 namespace {
@@ -86,13 +88,27 @@ std::optional<AddressRange> AddressRange::OfAddress(std::string_view text) {
   return range;
 }
 
+// Kafka's two parsers differ in what they tolerate. Both refuse a range of IPv4-mapped addresses.
 std::optional<AddressRange> AddressRange::Parse(std::string_view text) {
   if (!IsRange(text)) return std::nullopt;
-  const std::string_view address = text.substr(0, text.find('/'));
+  std::string_view address = text.substr(0, text.find('/')), length = text.substr(address.size() + 1);
+  const bool ipv6 = address.find(':') != std::string_view::npos;
+  if (ipv6) {
+    if (address.starts_with('[') && address.ends_with(']')) address = address.substr(1, address.size() - 2);
+    if (length.starts_with('+') || (length.starts_with('-') && length.find_first_not_of('0', 1) == length.npos))
+      length.remove_prefix(1);
+    if (address.ends_with('%')) return std::nullopt;
+    address = address.substr(0, address.find('%'));
+    if (address.find(':', address.find('.')) != std::string_view::npos) return std::nullopt;
+  } else {
+    for (const auto number : absl::StrSplit(Sv(address), '.')) {
+      if (number.size() > 3 || length.size() > 2) return std::nullopt;
+    }
+  }
   std::optional<AddressRange> range = OfAddress(address);
   Numbers bits;
-  if (!range.has_value() || range->ipv6 != (address.find(':') != std::string_view::npos) ||
-      !ParseNumbers(text.substr(address.size() + 1), '/', 10, range->prefix_bits, &bits) || bits.size() != 1)
+  if (!range.has_value() || range->ipv6 != ipv6 || !ParseNumbers(length, '/', 10, range->prefix_bits, &bits) ||
+      bits.size() != 1)
     return std::nullopt;
   range->prefix_bits = static_cast<uint8_t>(bits.front());
   return range;

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/acl_znodes.h"
+#include "broker/cluster/features.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::cluster {
@@ -18,7 +19,10 @@ bool AclImage::Publish(const ClusterImage& image) {
     return true;
   });
   table_.SetComplete(forbidden_directories_.empty());
-  return applied > 0;
+  // Neither a broker that is rolled back nor the loss of /synod/features lifts the Deny ranges on this broker.
+  const Features& enabled = image.features().enabled;
+  const bool ranges_changed = !enabled.empty() && table_.SetRangesMatch(enabled.contains(kAclRangesFeature));
+  return applied > 0 || ranges_changed;
 }
 
 void AclImage::Apply(const ZnodeChange& change) {

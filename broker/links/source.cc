@@ -63,7 +63,8 @@ absl::Status Source::Malformed(std::string_view api) {
 }
 
 void Source::Exchange(BrokerId broker, const Api& api, Encoder encode, Decoder decode) {
-  if (api.key == protocol::ApiKey::kApiVersions) return Send(broker, api.key, 0, encode, std::move(decode));
+  if (api.key == protocol::ApiKey::kApiVersions && api.versions.newest == 0)
+    return Send(broker, api.key, 0, encode, std::move(decode));
   if (const auto* const served = cluster::Find(served_, broker)) {
     const Versions* const range = cluster::Find(*served, static_cast<int16_t>(api.key));
     if (range != nullptr && range->newest >= api.versions.oldest && range->oldest <= api.versions.newest)

@@ -15,8 +15,10 @@ namespace synod::broker::protocol {
 // The Metadata version of Kafka 2.4, the oldest source of a link.
 inline constexpr Versions kLinkSourceMetadata{9, 12};
 
-// The only request that is sent before the peer's versions are known.
-inline Versions UsableVersions(const ApiVersionsRequest&) { return {0, 0}; }
+// Version 0 is the only request that is sent before the peer's versions are known. Version 3 also tells its features.
+inline Versions UsableVersions(const ApiVersionsRequest& request) {
+  return request.client_software_name.empty() ? Versions{0, 0} : Versions{3, 3};
+}
 inline Versions UsableVersions(const SaslHandshakeRequest&) { return {1, 1}; }
 inline Versions UsableVersions(const SaslAuthenticateRequest&) { return {0, 1}; }
 

@@ -210,8 +210,9 @@ void AddRepeatable(CLI::App* verb, const char* name, AclTexts* values, const cha
 void AddAclEntryOptions(CLI::App* verb, KafkaAclOptions* o) {
   AddRepeatable(verb, "--allow-principal", &o->allowed, "User:NAME to allow, or User:* for everybody");
   AddRepeatable(verb, "--deny-principal", &o->denied, "User:NAME to deny; a Deny overrules every Allow");
-  AddRepeatable(verb, "--allow-host", &o->allowed_hosts, "IP address of the allowed principals (default: *)");
-  AddRepeatable(verb, "--deny-host", &o->denied_hosts, "IP address of the denied principals (default: *)");
+  AddRepeatable(verb, "--allow-host", &o->allowed_hosts,
+                "IP address of the allowed principals, or a range such as 10.0.0.0/8 (default: *)");
+  AddRepeatable(verb, "--deny-host", &o->denied_hosts, "IP address or range of the denied principals (default: *)");
   AddRepeatable(verb, "--operation", &o->operations,
                 "Read, Write, Create, Delete, Alter, Describe, ... (default: All)");
   verb->add_flag("--producer", o->producer,

@@ -35,7 +35,7 @@ class PreparedCall {
   // FailedPrecondition: the broker serves no usable version. Nothing has been sent then, and the connection is usable.
   static absl::StatusOr<PreparedCall> For(KafkaConnection& connection, const Request& request) {
     PreparedCall call(&connection);
-    if constexpr (Request::kKey != broker::protocol::ApiKey::kApiVersions) {
+    if (Request::kKey != broker::protocol::ApiKey::kApiVersions || UsableVersions(request).newest > 0) {
       SYNOD_ASSIGN_OR_RETURN(call.version_, connection.ChooseVersion(static_cast<int16_t>(Request::kKey),
                                                                      Request::kName, UsableVersions(request)));
     }

@@ -25,6 +25,7 @@ using protocol::DescribeAclsRequest;
 using protocol::DescribeAclsResponse;
 
 constexpr size_t kAclCreationsMax = 10'000;
+constexpr size_t kShownHostBytesMax = 100;
 // Each filter is compared with every resource.
 constexpr size_t kAclFiltersMax = 1000;
 // After that DescribeAcls lists what this broker enforces, even if the ensemble has more.
@@ -88,7 +89,13 @@ void AclRequests::Handle(const CreateAclsRequest& request, Respond<CreateAclsRes
           "the resource name '", Printable(resource.name),
           "' is not a valid znode name, so it needs the feature consumer.groups on every broker: finish the upgrade");
     }
-    if (result.error_message.has_value()) {
+    // It would have no effect now, and a sudden one later.
+    if (access::IsRange(acl.host) && !cluster::IsInForce(*parts_.image, cluster::kAclRangesFeature)) {
+      result = {Code(ErrorCode::kUnsupportedVersion),
+                absl::StrCat("the host '", Printable(acl.host.substr(0, kShownHostBytesMax)),
+                             "' is an address range, which needs the feature acl.ranges on every broker: finish the "
+                             "upgrade, or use single addresses")};
+    } else if (result.error_message.has_value()) {
       result.error_code = Code(ErrorCode::kInvalidRequest);
     } else {
       change->additions[resource].insert(AclEntryOf(acl));

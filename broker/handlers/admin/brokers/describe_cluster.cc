@@ -1,5 +1,6 @@
 #include "broker/handlers/admin/brokers/describe_cluster.h"
 
+#include "broker/cluster/acl_copy.h"
 #include "broker/cluster/features.h"
 #include "broker/handlers/metadata/metadata_view.h"
 
@@ -54,6 +55,7 @@ void CompleteApiVersions(const cluster::ClusterImage& image, BrokerId self, cons
   // Level 2 makes Java 4 and franz-go use the protocol of KIP-890.
   if (image.features().enabled.contains(cluster::kTransactionsFeature)) publish("transaction.version", 2);
   if (cluster::IsInForce(image, cluster::kConsumerGroupsFeature)) publish("group.version", 1);
+  if (cluster::IsInForce(image, cluster::kAclRangesFeature)) publish(cluster::kAclRangesApiFeature, 1);  // for links
 }
 
 }  // namespace synod::broker::handlers

@@ -8,8 +8,8 @@
 
 #include "absl/strings/numbers.h"
 #include "broker/cluster/topic_config.h"
-#include "broker/tools/cli/kafka_acls.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/links/acl_check.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/client/call.h"
 #include "broker/tools/client/log_dirs.h"
@@ -23,7 +23,11 @@ namespace cluster = broker::cluster;
 class LinkPreflight {
  public:
   LinkPreflight(LinkCommand* command, const std::vector<std::string>& topics)
-      : link_(command->options.link), source_(*command->source), local_(*command->local), topics_(topics) {}
+      : command_(*command),
+        link_(command->options.link),
+        source_(*command->source),
+        local_(*command->local),
+        topics_(topics) {}
 
   absl::StatusOr<LinkFindings> Run() {
     SYNOD_ASSIGN_OR_RETURN(const bool recent, source_.AskAny([](kafka::KafkaConnection& to) {
@@ -35,17 +39,18 @@ class LinkPreflight {
     if (topics_.empty())
       found_.warnings.push_back("no topic that these credentials may describe matches '" + link_.topics + "'");
     found_.notes.push_back("topics: " + SomeNames(topics_));
-    for (const std::string& topic : topics_) {
-      CheckSettings(topic);
-      CheckRecords(topic);
+    for (const auto& [topic, settings] : SettingsOfEach(source_, topics_)) {
+      CheckSettings(topic, settings);
+      CheckLayout(topic);
     }
+    CheckRecords();
     for (const auto& [what, names] : errors_) found_.errors.push_back(what + ": " + SomeNames(names));
     for (const auto& [what, names] : warnings_) found_.warnings.push_back(what + ": " + SomeNames(names));
     for (const auto& [subject, check] :
          {std::pair("disk space", &LinkPreflight::CheckDisks), std::pair("groups", &LinkPreflight::CheckGroups),
           std::pair("ACLs", &LinkPreflight::CheckAcls), std::pair("users", &LinkPreflight::CheckUsers),
           std::pair("quotas", &LinkPreflight::CheckQuotas)}) {
-      // One refusal must not make a broker count as failed for the next question.
+      // A broker that failed in one check gets another chance in the next.
       SYNOD_RETURN_IF_ERROR(source_.Refresh());
       if (const absl::Status status = (this->*check)(); !status.ok())
         (check == &LinkPreflight::CheckGroups ? found_.errors : found_.warnings)
@@ -61,8 +66,7 @@ class LinkPreflight {
                                         : std::min(partition.replicas.size(), local_.metadata().brokers.size());
   }
 
-  void CheckSettings(const std::string& topic) {
-    const absl::StatusOr<kafka::Settings> settings = SettingsOf(source_, topic);
+  void CheckSettings(const std::string& topic, const absl::StatusOr<kafka::Settings>& settings) {
     if (!settings.ok()) return errors_["cannot read the settings, which needs DescribeConfigs"].push_back(topic);
     cluster::ConfigText copied;
     for (const auto& [key, setting] : *settings) {
@@ -85,7 +89,7 @@ class LinkPreflight {
     }
   }
 
-  void CheckRecords(const std::string& topic) {
+  void CheckLayout(const std::string& topic) {
     const std::vector<TopicPartition> partitions = PartitionsOfTopics(source_, {topic});
     if (partitions.empty()) return;
     const kafka::Partition& first = *source_.metadata().Find(partitions.front());
@@ -93,35 +97,43 @@ class LinkPreflight {
       errors_["--replication-factor exceeds the number of brokers"].push_back(topic);
     if (ReplicasOf(first) < first.replicas.size())
       warnings_[absl::StrCat(ReplicasOf(first), " replicas instead of ", first.replicas.size())].push_back(topic);
-    const absl::StatusOr<Offsets> starts = AllOffsets(source_, partitions, kafka::kEarliest);
-    absl::Status status = starts.status();
-    for (size_t i = 0; status.ok() && i < partitions.size(); ++i)
-      status = BatchAt(source_, partitions[i], starts->at(partitions[i])).status();
-    if (absl::IsPermissionDenied(status)) {
-      errors_["cannot fetch records, which needs Read"].push_back(topic);
-    } else if (absl::IsUnimplemented(status)) {
-      errors_["the oldest records have message format 0 or 1; delete them, or wait for retention"].push_back(topic);
-    } else if (!status.ok()) {
-      warnings_["could not check the records, because a leader did not answer"].push_back(topic);
+    if (IdOfTopic(source_.metadata().topics.at(topic)).empty())
+      warnings_["without topic ids, which came with Kafka 2.8, a recreated topic is noticed only by its records"]
+          .push_back(topic);
+  }
+
+  void CheckRecords() {
+    const std::vector<TopicPartition> partitions = PartitionsOfTopics(source_, topics_);
+    const auto batches = BatchesAt(source_, OffsetsThatLeadersTell(source_, partitions, kafka::kEarliest));
+    for (const TopicPartition& name : partitions) {
+      const absl::Status status = batches.contains(name) ? batches.at(name).status() : absl::UnavailableError("");
+      if (status.ok()) continue;
+      std::vector<std::string>& topics =
+          absl::IsPermissionDenied(status) ? errors_["cannot fetch records, which needs Read"]
+          : absl::IsUnimplemented(status)
+              ? errors_["the oldest records have message format 0 or 1; delete them, or wait for retention"]
+              : warnings_["could not check the records, because a leader did not answer"];
+      if (topics.empty() || topics.back() != name.topic) topics.push_back(name.topic);
     }
   }
 
   absl::Status CheckDisks() {
-    const auto describe = [](kafka::KafkaConnection& to) { return kafka::DescribeLogDirs(to); };
+    const auto describe = [](int32_t, kafka::KafkaConnection& to) { return kafka::DescribeLogDirs(to); };
     uint64_t needed = 0, free = 0;
-    for (const auto& [leader, led] : source_.ByLeader(PartitionsOfTopics(source_, topics_))) {
-      SYNOD_ASSIGN_OR_RETURN(const kafka::LogDirUsage usage, source_.Ask(leader, describe));
-      for (const TopicPartition& name : led) {
-        const kafka::LogDir* const directory = usage.Holding(name);
+    const auto led = source_.ByLeader(PartitionsOfTopics(source_, topics_));
+    for (const auto& [leader, usage] : source_.AskEach(BrokersIn(led), describe)) {
+      SYNOD_RETURN_IF_ERROR(usage.status());
+      for (const TopicPartition& name : led.at(leader)) {
+        const kafka::LogDir* const directory = usage->Holding(name);
         if (directory == nullptr)
           return absl::PermissionDeniedError("the source tells sizes only with Describe on the cluster");
         if (local_.metadata().Find(name) == nullptr)
           needed += directory->replicas.at(name) * ReplicasOf(*source_.metadata().Find(name));
       }
     }
-    for (const auto& [id, address] : local_.metadata().brokers) {
-      SYNOD_ASSIGN_OR_RETURN(const kafka::LogDirUsage usage, local_.Ask(id, describe));
-      for (const kafka::LogDir& directory : usage.directories) free += std::max<int64_t>(directory.free_bytes, 0);
+    for (const auto& [id, usage] : local_.AskEach(OnlineBrokers(local_), describe)) {
+      SYNOD_RETURN_IF_ERROR(usage.status());
+      for (const kafka::LogDir& directory : usage->directories) free += std::max<int64_t>(directory.free_bytes, 0);
     }
     (needed > free ? found_.errors : found_.notes)
         .push_back(absl::StrCat("the replicas need ", HumanBytes(needed), ", and the brokers have ", HumanBytes(free),
@@ -131,15 +143,12 @@ class LinkPreflight {
 
   absl::Status CheckGroups() {
     const cluster::LinkSelection selection(link_);
-    SYNOD_ASSIGN_OR_RETURN(const auto groups, GroupsReading(source_, selection, topics_));
+    SYNOD_ASSIGN_OR_RETURN(const auto groups, AllGroups(source_, selection, topics_));
     std::vector<std::string> copied, left, shared;
-    for (const auto& [id, address] : source_.metadata().brokers) {
-      SYNOD_ASSIGN_OR_RETURN(const auto listed, source_.Ask(id, [](auto& to) { return kafka::ListGroups(to); }));
-      for (const auto& [name, group] : listed) {
-        if (groups.contains(name)) copied.push_back(name);
-        if (!selection.HasGroup(name)) left.push_back(name);
-        if (group.group_protocol == "share") shared.push_back(name);
-      }
+    for (const auto& [name, group] : groups) {
+      if (!group.offsets.empty()) copied.push_back(name);
+      if (!selection.HasGroup(name)) left.push_back(name);
+      if (group.share) shared.push_back(name);
     }
     found_.notes.push_back("groups, as far as these credentials may describe them: " + SomeNames(copied));
     if (!left.empty()) found_.warnings.push_back("--groups leaves out: " + SomeNames(left));
@@ -147,50 +156,10 @@ class LinkPreflight {
     return absl::OkStatus();
   }
 
-  absl::Status CheckAcls() {
-    const auto theirs = ListKafkaAcls(source_, {}), ours = ListKafkaAcls(local_, {});
-    if (!theirs.ok()) {
-      (link_.acls ? found_.errors : found_.warnings)
-          .push_back(
-              absl::StrCat("cannot read the source's ACLs (", theirs.status().message(),
-                           "); without an authorizer, Apache Kafka cannot be fenced, and `promote` needs --fenced"));
-      return absl::OkStatus();
-    }
-    const auto is_copied = [this](const KafkaAcl& acl) { return link_.acls && cluster::IsCopiedAclType(acl.type); };
-    if (const auto left = std::ssize(*theirs) - std::ranges::count_if(*theirs, is_copied); left > 0)
-      found_.warnings.push_back(absl::StrCat(left, link_.acls ? " ACLs on the cluster, users or tokens are not copied"
-                                                              : " ACLs are not copied without --acls"));
-    if (!link_.acls) return absl::OkStatus();
-    if (!ours.ok()) {
-      found_.errors.push_back(absl::StrCat("--acls: cannot read this cluster's ACLs: ", ours.status().message()));
-      return absl::OkStatus();
-    }
-    const auto key = [](const KafkaAcl& acl) {
-      return std::tuple(acl.type, acl.pattern, *acl.name, *acl.principal, *acl.host, acl.operation, acl.permission);
-    };
-    std::set<decltype(key(KafkaAcl()))> wanted;
-    std::vector<std::string> fenced, removed;
-    for (const KafkaAcl& acl : *theirs) {
-      wanted.insert(key(acl));
-      if (broker::access::AclEntry{*acl.principal, *acl.host, acl.operation, acl.permission} == cluster::FenceAcl())
-        fenced.push_back(*acl.name);
-    }
-    if (!fenced.empty())
-      found_.warnings.push_back(
-          "the source denies all writes, which is copied unless it is the fence of an existing link: " +
-          SomeNames(fenced));
-    for (const KafkaAcl& acl : *ours) {
-      if (is_copied(acl) && !wanted.contains(key(acl))) removed.push_back(*acl.principal + " on " + *acl.name);
-    }
-    if (!removed.empty())
-      found_.errors.push_back("--acls would remove ACLs that only this cluster has: " + SomeNames(removed));
-    return absl::OkStatus();
-  }
+  absl::Status CheckAcls() { return CheckLinkAcls(command_, &found_); }
 
   absl::Status CheckUsers() {
-    const broker::protocol::DescribeUserScramCredentialsRequest all;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) { return kafka::Call(to, all); }));
-    if (response.error_code != 0) return kafka::Refusal("the source", response.error_code);
+    SYNOD_ASSIGN_OR_RETURN(const auto response, ListAll<broker::protocol::DescribeUserScramCredentialsRequest>("2.7"));
     std::vector<std::string> users(response.results.size());
     std::ranges::transform(response.results, users.begin(), [](const auto& result) { return result.user; });
     if (!users.empty())
@@ -199,9 +168,7 @@ class LinkPreflight {
   }
 
   absl::Status CheckQuotas() {
-    const broker::protocol::DescribeClientQuotasRequest all;
-    SYNOD_ASSIGN_OR_RETURN(const auto response, source_.AskAny([&](auto& to) { return kafka::Call(to, all); }));
-    if (response.error_code != 0) return kafka::Refusal("the source", response.error_code);
+    SYNOD_ASSIGN_OR_RETURN(const auto response, ListAll<broker::protocol::DescribeClientQuotasRequest>("2.6"));
     std::vector<std::string> owners;
     for (size_t i = 0; response.entries.has_value() && i < response.entries->size(); ++i) {
       for (const auto& entity : (*response.entries)[i].entity)
@@ -211,6 +178,7 @@ class LinkPreflight {
     return absl::OkStatus();
   }
 
+  LinkCommand& command_;
   const cluster::Link& link_;
   BrokerConnections &source_, &local_;
   const std::vector<std::string>& topics_;

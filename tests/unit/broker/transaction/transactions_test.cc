@@ -388,8 +388,9 @@ TEST(Transactions, B20TheyAreRefusedWhileTheFeatureIsHeldBack) {
   Producer p;
   EXPECT_EQ(c.Init(&p), kUnsupportedVersion);
   const auto features = c.Ask(1, protocol::ApiVersionsRequest{"a", "1"}, 3).finalized_features;
-  ASSERT_EQ(features.size(), 1u);
+  ASSERT_EQ(features.size(), 2u);
   EXPECT_EQ(features[0].name, "group.version");
+  EXPECT_EQ(features[1].name, "synod.acl.ranges");
 }
 
 TEST(Transactions, ACopiedZnodeThatTimesOutDoesNotHideTheOriginalFromTheSweep) {
