@@ -66,9 +66,8 @@ void Source::Exchange(BrokerId broker, const Api& api, Encoder encode, Decoder d
   if (api.key == protocol::ApiKey::kApiVersions && api.versions.newest == 0)
     return Send(broker, api.key, 0, encode, std::move(decode));
   if (const auto* const served = cluster::Find(served_, broker)) {
-    const Versions* const range = cluster::Find(*served, static_cast<int16_t>(api.key));
-    if (range != nullptr && range->newest >= api.versions.oldest && range->oldest <= api.versions.newest)
-      return Send(broker, api.key, std::min(range->newest, api.versions.newest), encode, std::move(decode));
+    if (const auto version = NewestServed(*served, static_cast<int16_t>(api.key), api.versions))
+      return Send(broker, api.key, *version, encode, std::move(decode));
     served_.erase(broker);
     return loop_->Post(scope_.Bind([api, decode = std::move(decode)]() mutable {
       const std::string why =
@@ -103,7 +102,8 @@ void Source::Send(BrokerId broker, protocol::ApiKey key, int16_t version, const 
     const std::string why = absl::StrCat(HostPort(at.host, at.port), ": ", frame.status().message());
     decode(version, absl::Status(frame.status().code(), why), nullptr);
   };
-  network_->Exchange(
+  using Network = protocol::SourceNetwork;
+  (network_->*(key == protocol::ApiKey::kOffsetFetch ? &Network::Pipeline : &Network::Exchange))(
       link_, broker, *address,
       [&](int32_t correlation_id, std::string* frame) { encode(version, correlation_id, frame); },
       key == protocol::ApiKey::kFetch ? kSourceFetchTimeout : kSourceTimeout, scope_.Bind(std::move(take)));
@@ -136,7 +136,7 @@ void Source::ReadTopics(const std::optional<std::vector<std::string>>& names, To
 void Source::AskForTopics(std::vector<BrokerId> candidates, const protocol::MetadataRequest& request, TopicsDone done) {
   const BrokerId broker = candidates.back();
   candidates.pop_back();
-  Call(broker, request, {9, 12},
+  Call(broker, request, protocol::kLinkSourceMetadata,
        [this, candidates = std::move(candidates), request, done = std::move(done)](const auto& response,
                                                                                    ReceiveBuffer*) mutable {
          const absl::StatusOr<SourceTopics> topics = response.ok() ? TakeMetadata(*response) : response.status();

@@ -11,6 +11,7 @@
 #include "broker/cluster/link_report.h"
 #include "broker/model/error_code.h"
 #include "broker/protocol/source_network.h"
+#include "broker/protocol/usable_versions.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 
@@ -39,10 +40,7 @@ cluster::LinkFault FaultOf(const char* request, int16_t error_code);
 // keeps of the source's answers is bounded (C9).
 class Source {
  public:
-  // Both inclusive. The oldest is one that Kafka 2.4 serves.
-  struct Versions {
-    int16_t oldest = 0, newest = 0;
-  };
+  using Versions = protocol::Versions;
   // The pointers outlive it.
   Source(protocol::SourceNetwork* network, Executor* loop, std::string link, std::string cluster_id)
       : network_(network), loop_(loop), link_(std::move(link)), cluster_id_(std::move(cluster_id)) {}
@@ -55,6 +53,11 @@ class Source {
 
   // `done` takes an absl::StatusOr<Request::Response>, and the ReceiveBuffer* of its records. Errors are those of
   // PeerClient, and Unimplemented if there is no common version.
+  template <typename Request, typename Done>
+  void Call(BrokerId broker, Request request, Done done) {
+    const Versions versions = protocol::UsableVersions(request);
+    Call(broker, std::move(request), versions, std::move(done));
+  }
   template <typename Request, typename Done>
   void Call(BrokerId broker, Request request, Versions versions, Done done) {
     using Response = typename Request::Response;
@@ -70,6 +73,9 @@ class Source {
           done(response, buffer);
         });
   }
+
+  // Whether a large response of the broker has begun to arrive.
+  bool Receives(BrokerId broker) const { return network_->Receives(link_, broker); }
 
   void CheckInvariants() const;
 
@@ -96,7 +102,7 @@ class Source {
   Executor* const loop_;
   const std::string link_, cluster_id_;
   std::map<BrokerId, protocol::SourceNetwork::Address> brokers_, bootstrap_;
-  std::map<BrokerId, std::map<int16_t, Versions>> served_;  // until a request to the broker fails
+  std::map<BrokerId, protocol::ServedVersions> served_;  // until a request to the broker fails
   size_t turn_ = 0;
   TaskScope scope_;
 };
