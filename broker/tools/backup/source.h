@@ -60,6 +60,8 @@ class Source {
     broker::LeaderEpoch epoch;
     int64_t offset = 0;
   };
+  using Epochs = std::map<broker::TopicPartition, broker::LeaderEpoch>;
+  using EpochEnds = std::map<broker::TopicPartition, absl::StatusOr<int64_t>>;
   using Take = absl::FunctionRef<void(size_t wish, const absl::StatusOr<std::string_view>& records)>;
 
   virtual ~Source() = default;
@@ -70,8 +72,8 @@ class Source {
                                             const std::set<std::string>& groups) = 0;
   // Likewise. The id of a topic that the cluster hides is empty.
   virtual absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds(const std::set<std::string>& topics) = 0;
-  // Where that leader epoch ends; -1: the leader does not know.
-  virtual absl::StatusOr<int64_t> EndOfEpoch(const broker::TopicPartition& partition, broker::LeaderEpoch epoch) = 0;
+  // For each partition, where that leader epoch ends; -1: the leader does not know.
+  virtual EpochEnds EndsOfEpochs(const Epochs& epochs) = 0;
   // Asks the leaders of the last sample, as a read_uncommitted consumer. Returns whether it had to wait for a quota.
   virtual bool Fetch(std::span<const Wish> wishes, Take take) = 0;
   // For the cluster's list of losses. It may be told of the same gaps again.

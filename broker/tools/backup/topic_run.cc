@@ -104,7 +104,14 @@ absl::Status TopicRun::Refuse(const cluster::LinkFault& fault) {
   return absl::FailedPreconditionError(broken_.empty() ? fault.detail : broken_);
 }
 
-absl::StatusOr<int64_t> TopicRun::NextOffset(const broker::TopicPartition& name, Source* source) {
+std::optional<broker::LeaderEpoch> TopicRun::EpochToCheck(int32_t partition) const {
+  const Goal& goal = goals_[partition];
+  const broker::LeaderEpoch last = LogOf(partition).last_epoch;
+  if (!broken_.empty() || goal.sampled.end < 0 || goal.cursor.has_value()) return std::nullopt;
+  return goal.verified_in != goal.sampled.epoch && last < goal.sampled.epoch ? std::optional(last) : std::nullopt;
+}
+
+absl::StatusOr<int64_t> TopicRun::NextOffset(const broker::TopicPartition& name, int64_t epoch_end) {
   Goal& goal = goals_[name.partition];
   if (!broken_.empty()) return absl::FailedPreconditionError(broken_);
   if (goal.sampled.end < 0) return absl::UnavailableError("it has no leader that responds");
@@ -112,10 +119,6 @@ absl::StatusOr<int64_t> TopicRun::NextOffset(const broker::TopicPartition& name,
   if (goal.cursor.has_value()) return goal.cursor->FetchOffset(log);
   const bool verified = goal.verified_in == goal.sampled.epoch;
   Cursor cursor({.current_ms = copy_.sampled_ms}, verified ? std::nullopt : copy_.partitions[name.partition].last, log);
-  int64_t epoch_end = -1;
-  if (!verified && log.last_epoch < goal.sampled.epoch) {
-    SYNOD_ASSIGN_OR_RETURN(epoch_end, source->EndOfEpoch(name, log.last_epoch));
-  }
   if (const cluster::LinkFault fault = cursor.OnEpochEnd(log, epoch_end); !fault.reason.empty()) return Refuse(fault);
   return goal.cursor.emplace(cursor).FetchOffset(log);
 }

@@ -43,8 +43,10 @@ class TopicRun {
   // Whether it has the partition as far as the sample, and knows that the leader's log continues it.
   bool Has(int32_t partition) const;
   int64_t MissingOffsets() const;
-  // Where to fetch from. It may ask `source` whether the leader still has the last epoch.
-  absl::StatusOr<int64_t> NextOffset(const broker::TopicPartition& name, Source* source);
+  // The last epoch of the copy, if the leader must first tell where that ends.
+  std::optional<broker::LeaderEpoch> EpochToCheck(int32_t partition) const;
+  // Where to fetch from. `epoch_end` is the leader's answer about EpochToCheck, or -1.
+  absl::StatusOr<int64_t> NextOffset(const broker::TopicPartition& name, int64_t epoch_end);
   // Returns whether the records have brought it any further.
   absl::StatusOr<bool> Take(int32_t partition, std::string_view records, int64_t now_ms);
   // Makes the buffer the next chunk of a series of `writer`, which counts its series in `next_series`. The caller must

@@ -288,9 +288,17 @@ std::deque<Writer::Task> Writer::Plan(const Sample& sample, int64_t sampled_ms, 
 absl::Status Writer::Step(std::deque<Task>* tasks, Result* result) {
   std::vector<Task> asked;
   std::vector<Source::Wish> wishes;
-  for (; !tasks->empty() && asked.size() < kPartitionsPerFetch; tasks->pop_front()) {
+  const size_t count = std::min(tasks->size(), kPartitionsPerFetch);
+  Source::Epochs epochs;
+  for (size_t i = 0; i < count; ++i) {
+    const Task& task = (*tasks)[i];
+    if (const auto epoch = task.run->EpochToCheck(task.name.partition)) epochs[task.name] = *epoch;
+  }
+  const Source::EpochEnds ends = source_.EndsOfEpochs(epochs);
+  for (size_t i = 0; i < count; ++i, tasks->pop_front()) {
     Task& task = tasks->front();
-    const absl::StatusOr<int64_t> offset = task.run->NextOffset(task.name, &source_);
+    const absl::StatusOr<int64_t> end = epochs.contains(task.name) ? ends.at(task.name) : int64_t{-1};
+    const absl::StatusOr<int64_t> offset = end.ok() ? task.run->NextOffset(task.name, *end) : end;
     if (!offset.ok()) {
       result->problems.push_back(About(task.name.ToString(), offset.status()));
       continue;

@@ -150,7 +150,7 @@ void BrokerConnections::RunOnEach(const std::vector<int32_t>& brokers,
 absl::Status BrokerConnections::Fail(int32_t broker, const absl::Status& status) {
   absl::Status named(status.code(), absl::StrCat("broker ", broker, ": ", status.message()));
   // A broker that refuses one request, or does not serve it, still answers others.
-  if (absl::IsFailedPrecondition(status)) return named;
+  if (absl::IsFailedPrecondition(status) && connections_[broker] != nullptr) return named;
   connections_.erase(broker);
   return failures_[broker] = named;
 }

@@ -48,11 +48,19 @@ absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, c
 }
 
 absl::StatusOr<kafka::Settings> SettingsOf(BrokerConnections& brokers, const std::string& topic) {
-  SYNOD_ASSIGN_OR_RETURN(auto found, brokers.AskAny([&](auto& to) {
-    return kafka::DescribeSettings(to, kafka::ConfigResource::kTopic, topic);
-  }));
-  SYNOD_RETURN_IF_ERROR(OutcomeStatus(found.outcome, topic));
-  return std::move(found.settings);
+  return SettingsOfEach(brokers, {topic}).at(topic);
+}
+
+std::map<std::string, absl::StatusOr<kafka::Settings>> SettingsOfEach(BrokerConnections& brokers,
+                                                                      const std::vector<std::string>& topics) {
+  std::map<std::string, absl::StatusOr<kafka::Settings>> settings;
+  if (topics.empty()) return settings;
+  auto found = brokers.AskAny([&](auto& to) { return kafka::DescribeTopicSettings(to, topics); });
+  for (const std::string& topic : topics) {
+    const absl::Status status = found.ok() ? OutcomeStatus(found->at(topic).outcome, topic) : found.status();
+    status.ok() ? settings.emplace(topic, std::move(found->at(topic).settings)) : settings.emplace(topic, status);
+  }
+  return settings;
 }
 
 absl::StatusOr<std::map<TopicPartition, LogRange>> LogsOf(BrokerConnections& brokers,
@@ -91,6 +99,19 @@ absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(BrokerConnections& broke
     all.Merge(std::move(listed));
   }
   return all;
+}
+
+Offsets OffsetsThatLeadersTell(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
+                               int64_t time) {
+  const auto led = brokers.ByLeader(partitions);
+  const auto list = [&](int32_t id, kafka::KafkaConnection& to) {
+    return kafka::ListOffsets(to, led.at(id), time, kafka::Isolation::kReadUncommitted);
+  };
+  Offsets offsets;
+  for (auto& [id, listed] : brokers.AskEach(BrokersIn(led), list)) {
+    if (listed.ok()) offsets.merge(listed->offsets);
+  }
+  return offsets;
 }
 
 absl::StatusOr<KnownOffsets> KnownOffsetsOf(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions) {

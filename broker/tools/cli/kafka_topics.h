@@ -16,6 +16,15 @@
 
 namespace synod::cli {
 
+// For BrokerConnections::AskEach.
+template <typename Work>
+std::vector<int32_t> BrokersIn(const std::map<int32_t, Work>& by_broker) {
+  std::vector<int32_t> ids;
+  ids.reserve(by_broker.size());
+  for (const auto& entry : by_broker) ids.push_back(entry.first);
+  return ids;
+}
+
 // With the broker's own words where it has some: "Replication factor: 3 larger than available brokers: 1."
 absl::Status OutcomeStatus(const kafka::Outcome& outcome, const std::string& subject);
 // For BrokerConnections::SendOnce.
@@ -27,6 +36,9 @@ absl::Status ChangeTopic(BrokerConnections& brokers, const std::string& topic, c
 
 // All that are in force.
 absl::StatusOr<kafka::Settings> SettingsOf(BrokerConnections& brokers, const std::string& topic);
+// The same for each of `topics`, without a round trip for each.
+std::map<std::string, absl::StatusOr<kafka::Settings>> SettingsOfEach(BrokerConnections& brokers,
+                                                                      const std::vector<std::string>& topics);
 
 // The logs of these partitions, with `at_time` if a time (ms since 1970) is given. Those without a leader are missing.
 // Refreshes `brokers` with their topics.
@@ -38,6 +50,8 @@ absl::StatusOr<std::map<TopicPartition, LogRange>> LogsOf(
 absl::StatusOr<kafka::ListedOffsets> OffsetsFromLeaders(
     BrokerConnections& brokers, const std::vector<TopicPartition>& partitions, int64_t time,
     kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
+// The same from all leaders at once. The partitions of one that does not respond are missing too.
+Offsets OffsetsThatLeadersTell(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions, int64_t time);
 
 // For descriptions, which must work in an outage. A partition is missing if its leader does not tell that offset.
 struct KnownOffsets {

@@ -19,6 +19,48 @@ constexpr int32_t kBackupFetchBytes = 8 << 20;
 constexpr int32_t kBackupPartitionBytes = 2 << 20;
 constexpr int32_t kThrottleMsMax = 10'000;
 
+absl::Status FillSampledTopic(const kafka::Topic& topic, const absl::StatusOr<kafka::Settings>& settings,
+                              topic_backup::SampledTopic* sampled) {
+  if (topic.error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed))
+    return absl::PermissionDeniedError(
+        "an ACL hides it, so it is not copied; allow Read and DescribeConfigs on it, or use --exclude");
+  if (topic.error_code != 0) return kafka::Refusal("Metadata", topic.error_code);
+  if (topic.partitions.empty() || topic.partitions.begin()->first != 0 ||
+      topic.partitions.rbegin()->first + 1 != std::ssize(topic.partitions))
+    return absl::UnavailableError("the cluster does not list all of its partitions");
+  if (!settings.ok())
+    return {settings.status().code(), absl::StrCat("DescribeConfigs for ", settings.status().message())};
+  if (settings->contains(broker::cluster::kRestoringSetting))
+    return absl::FailedPreconditionError("it is being restored; finish `synod topic restore`, or delete the topic");
+  for (const auto& [key, setting] : *settings) {
+    const bool wanted = setting.is_own || std::ranges::count(broker::cluster::CopiedSettings(), key) > 0;
+    if (wanted && setting.value.has_value() && !key.ends_with(".throttled.replicas"))
+      sampled->settings[key] = *setting.value;
+  }
+  sampled->replicas = INT16_MAX;
+  for (const auto& [index, partition] : topic.partitions) {
+    // The fewest, because a partition that is being moved has more.
+    sampled->replicas = std::min(sampled->replicas, static_cast<int32_t>(partition.replicas.size()));
+    sampled->partitions.push_back({.epoch = broker::LeaderEpoch(partition.leader_epoch)});
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AddSampledGroup(const std::string& group, kafka::Committed committed, Sample* sample) {
+  // A share group has no such offsets.
+  if (committed.error_code != 0 && committed.error_code != Code(broker::ErrorCode::kGroupIdNotFound))
+    return kafka::Refusal("group " + group, committed.error_code);
+  for (const auto& [partition, error] : committed.errors) {
+    if (sample->topics.contains(partition.topic)) return kafka::Refusal("group " + group, error);
+  }
+  sample->groups.insert(group);
+  for (const auto& [partition, offset] : committed.offsets) {
+    if (sample->topics.contains(partition.topic))
+      sample->topics[partition.topic].groups[group][partition.partition] = {offset, committed.metadata[partition]};
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<kafka::Topics> ClusterSource::FindTopics(const std::set<std::string>& known) {
@@ -56,10 +98,13 @@ absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& to
                                                  const std::set<std::string>& groups) {
   SYNOD_ASSIGN_OR_RETURN(const kafka::Topics found, FindTopics(topics));
   Sample sample{.cluster_id = brokers_.metadata().cluster_id};
-  for (const auto& [name, described] : found) {
+  std::vector<std::string> names;
+  names.reserve(found.size());
+  for (const auto& entry : found) names.push_back(entry.first);
+  for (const auto& [name, settings] : SettingsOfEach(brokers_, names)) {
     topic_backup::SampledTopic& topic = sample.topics[name];
-    topic.id = IdOfTopic(described);
-    topic.problem = Describe(name, described, &topic);
+    topic.id = IdOfTopic(found.at(name));
+    topic.problem = FillSampledTopic(found.at(name), settings, &topic);
   }
   for (const auto& [name, topic] : brokers_.metadata().topics) {
     if (!selects_(name)) sample.unselected.insert(name);
@@ -70,77 +115,43 @@ absl::StatusOr<Sample> ClusterSource::TakeSample(const std::set<std::string>& to
   return sample;
 }
 
-absl::Status ClusterSource::Describe(const std::string& name, const kafka::Topic& topic,
-                                     topic_backup::SampledTopic* sampled) {
-  if (topic.error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed))
-    return absl::PermissionDeniedError(
-        "an ACL hides it, so it is not copied; allow Read and DescribeConfigs on it, or use --exclude");
-  if (topic.error_code != 0) return kafka::Refusal("Metadata", topic.error_code);
-  if (topic.partitions.empty() || topic.partitions.begin()->first != 0 ||
-      topic.partitions.rbegin()->first + 1 != std::ssize(topic.partitions))
-    return absl::UnavailableError("the cluster does not list all of its partitions");
-  const absl::StatusOr<kafka::Settings> settings = SettingsOf(brokers_, name);
-  if (!settings.ok())
-    return {settings.status().code(), absl::StrCat("DescribeConfigs for ", settings.status().message())};
-  if (settings->contains(broker::cluster::kRestoringSetting))
-    return absl::FailedPreconditionError("it is being restored; finish `synod topic restore`, or delete the topic");
-  for (const auto& [key, setting] : *settings) {
-    const bool wanted = setting.is_own || std::ranges::count(broker::cluster::CopiedSettings(), key) > 0;
-    if (wanted && setting.value.has_value() && !key.ends_with(".throttled.replicas"))
-      sampled->settings[key] = *setting.value;
-  }
-  sampled->replicas = INT16_MAX;
-  for (const auto& [index, partition] : topic.partitions) {
-    // The fewest, because a partition that is being moved has more.
-    sampled->replicas = std::min(sampled->replicas, static_cast<int32_t>(partition.replicas.size()));
-    sampled->partitions.push_back({.epoch = broker::LeaderEpoch(partition.leader_epoch)});
-  }
-  return absl::OkStatus();
-}
-
 void ClusterSource::ReadGroups(std::set<std::string> unlisted, Sample* sample) {
-  for (const auto& [id, address] : brokers_.metadata().brokers) {
-    const absl::StatusOr<kafka::ListedGroups> listed = brokers_.Ask(id, &kafka::ListGroups);
+  std::map<int32_t, std::vector<std::string>> coordinated;
+  const auto list = [](int32_t, kafka::KafkaConnection& to) { return kafka::ListGroups(to); };
+  for (const auto& [id, listed] : brokers_.AskEach(OnlineBrokers(brokers_), list)) {
     sample->group_problem.Update(listed.status());
     for (const auto& [name, group] : listed.value_or(kafka::ListedGroups())) {
       unlisted.erase(name);
-      sample->group_problem.Update(ReadGroup(id, name, sample));
+      coordinated[id].push_back(name);
     }
   }
   // Each was deleted, or has no coordinator now.
-  for (const std::string& name : unlisted) {
-    if (ensemble_.LacksGroup(name)) {
-      sample->groups.insert(name);
-      continue;
+  const std::optional<std::set<std::string>> existing = unlisted.empty() ? std::nullopt : ensemble_.Groups();
+  std::vector<std::string> sought;
+  for (const std::string& name : unlisted)
+    existing.has_value() && !existing->contains(name) ? void(sample->groups.insert(name)) : sought.push_back(name);
+  if (!sought.empty()) {
+    const auto found = brokers_.AskAny([&sought](auto& to) { return kafka::FindGroupCoordinators(to, sought); });
+    sample->group_problem.Update(found.status());
+    for (const auto& [name, coordinator] : found.value_or(std::map<std::string, kafka::Coordinator>())) {
+      if (coordinator.error_code == Code(broker::ErrorCode::kGroupAuthorizationFailed))
+        sample->group_problem.Update(absl::PermissionDeniedError(
+            "an ACL hides the group " + name + "; allow Describe on it, or drop it by one backup with --full"));
+      coordinator.error_code == 0
+          ? coordinated[coordinator.id].push_back(name)
+          : sample->group_problem.Update(kafka::Refusal("group " + name, coordinator.error_code));
     }
-    const auto found =
-        brokers_.AskAny([&name](auto& to) { return kafka::FindCoordinator(to, kafka::CoordinatorType::kGroup, name); });
-    if (!found.ok()) return sample->group_problem.Update(found.status());
-    if (found->error_code == Code(broker::ErrorCode::kGroupAuthorizationFailed))
-      sample->group_problem.Update(absl::PermissionDeniedError(
-          "an ACL hides the group " + name + "; allow Describe on it, or drop it by one backup with --full"));
-    sample->group_problem.Update(found->error_code != 0 ? kafka::Refusal("group " + name, found->error_code)
-                                                        : ReadGroup(found->id, name, sample));
   }
-}
-
-absl::Status ClusterSource::ReadGroup(int32_t coordinator, const std::string& group, Sample* sample) {
-  SYNOD_ASSIGN_OR_RETURN(auto found, brokers_.Ask(coordinator, [&group](auto& to) {
-    return kafka::FetchCommitted(to, {&group, 1});
-  }));
-  kafka::Committed& committed = found[group];
-  // A share group has no such offsets.
-  if (committed.error_code != 0 && committed.error_code != Code(broker::ErrorCode::kGroupIdNotFound))
-    return kafka::Refusal("group " + group, committed.error_code);
-  for (const auto& [partition, error] : committed.errors) {
-    if (sample->topics.contains(partition.topic)) return kafka::Refusal("group " + group, error);
+  const auto fetch = [&](int32_t id, kafka::KafkaConnection& to) {
+    return kafka::FetchCommitted(to, coordinated.at(id));
+  };
+  for (auto& [id, found] : brokers_.AskEach(BrokersIn(coordinated), fetch)) {
+    sample->group_problem.Update(found.status());
+    if (!found.ok()) continue;
+    for (const std::string& name : coordinated.at(id))
+      sample->group_problem.Update(found->contains(name) ? AddSampledGroup(name, std::move(found->at(name)), sample)
+                                                         : absl::UnavailableError("the response lacks group " + name));
   }
-  sample->groups.insert(group);
-  for (const auto& [partition, offset] : committed.offsets) {
-    if (sample->topics.contains(partition.topic))
-      sample->topics[partition.topic].groups[group][partition.partition] = {offset, committed.metadata[partition]};
-  }
-  return absl::OkStatus();
 }
 
 void ClusterSource::ReadOffsets(Sample* sample) {
@@ -148,23 +159,42 @@ void ClusterSource::ReadOffsets(Sample* sample) {
   for (const auto& [name, topic] : sample->topics) {
     if (topic.problem.ok()) names.push_back(name);
   }
-  for (const auto& [leader, led] : brokers_.ByLeader(PartitionsOfTopics(brokers_, names))) {
-    const Offsets starts = OffsetsFromLeaders(brokers_, led, kafka::kEarliest).value_or(kafka::ListedOffsets()).offsets;
-    const Offsets ends = OffsetsFromLeaders(brokers_, led, kafka::kLatest).value_or(kafka::ListedOffsets()).offsets;
-    for (const TopicPartition& name : led) {
-      if (!starts.contains(name) || !ends.contains(name) || starts.at(name) < 0 || ends.at(name) < starts.at(name) ||
-          ends.at(name) > broker::cluster::kSourceOffsetMax)
-        continue;
-      topic_backup::SampledPartition& partition = sample->topics[name.topic].partitions[name.partition];
-      partition.start = starts.at(name);
-      partition.end = ends.at(name);
-    }
+  const std::vector<TopicPartition> partitions = PartitionsOfTopics(brokers_, names);
+  const Offsets starts = OffsetsThatLeadersTell(brokers_, partitions, kafka::kEarliest);
+  const Offsets ends = OffsetsThatLeadersTell(brokers_, partitions, kafka::kLatest);
+  for (const TopicPartition& name : partitions) {
+    if (!starts.contains(name) || !ends.contains(name) || starts.at(name) < 0 || ends.at(name) < starts.at(name) ||
+        ends.at(name) > broker::cluster::kSourceOffsetMax)
+      continue;
+    topic_backup::SampledPartition& partition = sample->topics[name.topic].partitions[name.partition];
+    partition.start = starts.at(name);
+    partition.end = ends.at(name);
   }
 }
 
-absl::StatusOr<int64_t> ClusterSource::EndOfEpoch(const TopicPartition& partition, broker::LeaderEpoch epoch) {
-  SYNOD_ASSIGN_OR_RETURN(const broker::cluster::LogPosition end, EndOfLeaderEpoch(brokers_, partition, epoch));
-  return end.offset;
+ClusterSource::EpochEnds ClusterSource::EndsOfEpochs(const Epochs& epochs) {
+  std::map<int32_t, broker::protocol::OffsetForLeaderEpochRequest> requests;
+  EpochEnds ends;
+  for (const auto& [name, epoch] : epochs) {
+    ends[name] = absl::UnavailableError("its leader does not tell where its last leader epoch ends");
+    const kafka::Partition* const known = brokers_.metadata().Find(name);
+    if (known == nullptr) continue;
+    requests[known->leader].replica_id = -1;
+    auto& topics = requests[known->leader].topics;
+    if (topics.empty() || topics.back().topic != name.topic) topics.push_back({name.topic, {}});
+    topics.back().partitions.push_back({name.partition, known->leader_epoch, epoch.value()});
+  }
+  CallAll(brokers_, requests, [&ends](int32_t, const auto& response) {
+    if (!response.ok()) return;
+    for (const auto& topic : response->topics) {
+      for (const auto& answer : topic.partitions) {
+        ends[{topic.topic, answer.partition}] = answer.error_code == 0
+                                                    ? absl::StatusOr<int64_t>(answer.end_offset)
+                                                    : kafka::Refusal("OffsetForLeaderEpoch", answer.error_code);
+      }
+    }
+  });
+  return ends;
 }
 
 bool ClusterSource::Fetch(std::span<const Wish> wishes, Take take) {

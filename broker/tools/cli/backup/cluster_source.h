@@ -24,15 +24,13 @@ class ClusterSource final : public topic_backup::Source {
   absl::StatusOr<topic_backup::Sample> TakeSample(const std::set<std::string>& topics,
                                                   const std::set<std::string>& groups) override;
   absl::StatusOr<std::map<std::string, broker::TopicId>> TopicIds(const std::set<std::string>& topics) override;
-  absl::StatusOr<int64_t> EndOfEpoch(const TopicPartition& partition, broker::LeaderEpoch epoch) override;
+  EpochEnds EndsOfEpochs(const Epochs& epochs) override;
   bool Fetch(std::span<const Wish> wishes, Take take) override;
 
  private:
   // The selected topics that are listed, and those of `known` of which the cluster does not say that they do not exist.
   absl::StatusOr<kafka::Topics> FindTopics(const std::set<std::string>& known);
-  absl::Status Describe(const std::string& name, const kafka::Topic& topic, topic_backup::SampledTopic* sampled);
   void ReadGroups(std::set<std::string> unlisted, topic_backup::Sample* sample);
-  absl::Status ReadGroup(int32_t coordinator, const std::string& group, topic_backup::Sample* sample);
   void ReadOffsets(topic_backup::Sample* sample);
 
   BrokerConnections& brokers_;

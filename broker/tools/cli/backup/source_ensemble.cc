@@ -119,10 +119,14 @@ std::optional<std::set<std::string>> SourceEnsemble::Topics() {
   return listed.ok() ? std::optional(std::set(listed->names.begin(), listed->names.end())) : std::nullopt;
 }
 
-bool SourceEnsemble::LacksGroup(const std::string& group) {
-  if (!answers_) return false;
-  const auto found = env_.Reader()->Exists(broker::cluster::GroupPath(group), client::ReadStrength::kLinearizable);
-  return found.ok() && !found->stat.has_value();
+std::optional<std::set<std::string>> SourceEnsemble::Groups() {
+  if (!answers_) return std::nullopt;
+  const auto listed = env_.Reader()->GetChildren(std::string(broker::cluster::kGroupsPath), /*with_stat=*/false,
+                                                 client::ReadStrength::kLinearizable);
+  if (!listed.ok()) return std::nullopt;
+  std::set<std::string> groups;
+  for (const std::string& name : listed->names) groups.insert(broker::cluster::UnescapeName(name).value_or(name));
+  return groups;
 }
 
 }  // namespace synod::cli

@@ -35,9 +35,9 @@ class SourceEnsemble {
   void RecordStart();
   // For a continuous backup: the store has everything up to that time, or why it has not.
   void Record(const absl::StatusOr<int64_t>& stored_ms);
-  // No ACL of Kafka hides anything from these. nullopt and false: the ensemble cannot be read.
+  // No ACL of Kafka hides anything from these. nullopt: the ensemble cannot be read.
   std::optional<std::set<std::string>> Topics();
-  bool LacksGroup(const std::string& group);
+  std::optional<std::set<std::string>> Groups();
 
  private:
   // FailedPrecondition: the brokers belong to other coordinators.

@@ -112,7 +112,11 @@ class FakeCluster final : public Source, public Clock {
     }
     return ids;
   }
-  absl::StatusOr<int64_t> EndOfEpoch(const broker::TopicPartition&, broker::LeaderEpoch) override { return -1; }
+  EpochEnds EndsOfEpochs(const Epochs& epochs) override {
+    EpochEnds ends;
+    for (const auto& entry : epochs) ends[entry.first] = int64_t{-1};
+    return ends;
+  }
   // A response has three batches at most, and takes a second.
   bool Fetch(std::span<const Wish> wishes, Take take) override {
     if (on_fetch != nullptr) on_fetch();
