@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/link_groups.h"
 #include "broker/cluster/link_rules.h"
 #include "broker/cluster/store.h"
@@ -23,8 +24,10 @@ bool FillsTransaction(const std::vector<client::Operation>& operations) {
 }
 
 // Also for a new link, because the tool of release 0.4 leaves them behind.
-client::Operation DeleteSeenGroups(const std::string& link) {
-  return client::Operation::DeleteTree(cluster::SeenGroupsPath(link), {.missing_ok = true});
+void DeleteSeenGroups(const std::string& link, std::vector<client::Operation>* operations) {
+  for (const std::string& path : {std::string(cluster::kSeenGroupsPath), cluster::SeenGroupsPath(link)})
+    operations->push_back(client::Operation::Create(path, "", {.on_existing = client::OnExisting::kKeep}));
+  operations->push_back(client::Operation::DeleteTree(cluster::SeenGroupsPath(link)));  // fails on a missing znode
 }
 
 }  // namespace
@@ -96,14 +99,21 @@ absl::StatusOr<StoredLink> LinkStore::Read(const std::string& name) {
                              " does not exist; see `synod link list`, with the brokers' chroot in --servers");
 }
 
+absl::Status LinkStore::CheckLinkChanges() {
+  SYNOD_ASSIGN_OR_RETURN(const bool enabled, HasFeature(cluster::kLinkChangesFeature));
+  if (enabled) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "pausing a link, and adding or excluding names, need the feature link.changes; upgrade all brokers");
+}
+
 // An attached topic is read-only from its transaction on. If the command ends early, the rest are conflicts.
 absl::Status LinkStore::Create(const StoredLink& link) {
   const client::CreateOptions if_missing{.on_existing = client::OnExisting::kKeep};
   std::vector<client::Operation> operations = {
       client::Operation::Create(std::string(cluster::kLinksPath), "", if_missing),
       client::Operation::Create(std::string(cluster::kLinkedTopicsPath), "", if_missing),
-      client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link)),
-      DeleteSeenGroups(link.name)};
+      client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link))};
+  DeleteSeenGroups(link.name, &operations);
   for (const auto& [name, topic] : link.topics) {
     if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
     operations.push_back(
@@ -143,7 +153,7 @@ absl::Status LinkStore::Delete(const StoredLink& link) {
     operations.push_back(client::Operation::Delete(cluster::LinkedTopicPath(topic.id), topic.version));
   }
   operations.push_back(client::Operation::Delete(cluster::LinkPath(link.name), link.link.version));
-  operations.push_back(DeleteSeenGroups(link.name));
+  DeleteSeenGroups(link.name, &operations);
   return Commit(std::move(operations), "the link");
 }
 

@@ -43,6 +43,9 @@ class LinkStore : public ClusterZnodes {
   absl::StatusOr<std::map<std::string, StoredLink>> ReadAll();
   absl::StatusOr<StoredLink> Read(const std::string& name);
 
+  // FailedPrecondition: the feature link.changes is not enabled.
+  absl::Status CheckLinkChanges();
+
   absl::Status Create(const StoredLink& link);
   // Changes the topics, a few hundred in a transaction, and with the last of them the link. Each transaction changes
   // the version of the link's znode, which stops what the brokers have decided before (C6).
