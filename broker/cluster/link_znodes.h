@@ -42,6 +42,8 @@ struct LinkedPartition {
   LeaderEpoch rewind_epoch = kNoEpoch;
   int64_t rewind_offset = -1;
   int64_t promoted_at = -1;  // an offset
+  // The operator's permit to set aside a log that was begun before this leader epoch, and to copy it again (C3).
+  LeaderEpoch restart_epoch = kNoEpoch;
   bool operator==(const LinkedPartition&) const = default;
 };
 

@@ -32,8 +32,26 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       settings_(settings),
       directory_(files, std::move(path), recovered),
       purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
+      rewind_(&directory_, recovered.rewind_state),
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset, recovered.clean) {}
+
+int64_t DiskLog::compacted_offset() const {
+  // A log that starts anew counts as cleaned up to its start.
+  return std::max(rewind_state().compacted_offset,
+                  state().cleaned_offset > start_offset() ? state().cleaned_offset : 0);
+}
+
+absl::StatusOr<bool> DiskLog::CompactionReaches(int64_t offset) {
+  const int64_t compacted = compacted_offset();
+  if (compacted <= start_offset() || offset <= start_offset()) return false;
+  if (compacted > offset) return true;
+  if (offset >= end_offset() || !transactions().used()) return transactions().first_open_offset() < compacted;
+  // A transaction leaves no batch to be found if it had only tombstones, and they have expired.
+  if (segments_[segments_.Locate(offset)].first_open_offset < purged_offset()) return true;
+  SYNOD_ASSIGN_OR_RETURN(const LogState truncated, truncator_.StateTruncatedTo(offset));
+  return std::min(truncated.end_offset, truncated.transactions.first_open_offset()) < compacted;
+}
 
 absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {
   if (!batch.transactional() || transactions().used()) return absl::OkStatus();

@@ -124,6 +124,10 @@ class DiskLog final : public PartitionLog {
   void KeepTombstonesFrom(int64_t offset) override { compactor_.KeepTombstonesFrom(offset); }
   int64_t purged_offset() const override { return purged_.value(); }
   absl::Status SetPurgedOffset(int64_t offset) override { return purged_.Store(offset); }
+  const RewindState& rewind_state() const override { return rewind_.value(); }
+  absl::Status SetRewindState(const RewindState& state) override { return rewind_.Store(state); }
+  int64_t compacted_offset() const override;
+  absl::StatusOr<bool> CompactionReaches(int64_t offset) override;
   absl::Status CloseCleanly() override { return syncer_.Close(); }
   absl::Status Delete() override;
 
@@ -147,6 +151,7 @@ class DiskLog final : public PartitionLog {
   TopicSettings settings_;
   PartitionDirectory directory_;
   PurgedOffset purged_;
+  RewindStateFile rewind_;
   SegmentList segments_;
   LogSyncer syncer_;
   MissingBytes missing_;
@@ -154,7 +159,7 @@ class DiskLog final : public PartitionLog {
   TimeLookup times_{&segments_, &missing_};
   LogTruncator truncator_{&directory_, &segments_, &syncer_};
   LogRetention retention_{&directory_, &settings_, &segments_, &truncator_};
-  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_};
+  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_, &rewind_};
 };
 
 }  // namespace synod::broker::log

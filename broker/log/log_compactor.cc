@@ -90,6 +90,7 @@ absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status
     if (std::ranges::any_of(plan.groups, &CompactionGroup::changed))
       status = directory_.files()->ReleaseFromWal(directory_.path());
     if (status.ok()) status = RaisePurgedOffset(plan);
+    if (status.ok()) status = RaiseCompactedOffset(plan);
     if (!status.ok() && !IsShortage(status)) return status;
   }
   if (status.ok()) return AsFatal(Install(plan));
@@ -122,6 +123,13 @@ absl::Status LogCompactor::RaisePurgedOffset(const CompactionPlan& plan) {
     if (FindUnchanged(group).has_value()) offset = std::max(offset, group.purged_offset);
   }
   return purged_.Store(offset);
+}
+
+// The cleaned offset is not enough: recovery may finish a swap whose checkpoint was never written.
+absl::Status LogCompactor::RaiseCompactedOffset(const CompactionPlan& plan) {
+  RewindState state = rewind_.value();
+  state.compacted_offset = std::max(state.compacted_offset, plan.cleaned_offset);
+  return rewind_.Store(state);
 }
 
 absl::Status LogCompactor::Install(const CompactionPlan& plan) {

@@ -24,18 +24,20 @@ namespace synod::broker::log {
 // - Only synced and undamaged segments below the last stable offset are compacted.
 // - A result replaces its source segments only if they have not changed since it was planned.
 // - The purged offset on the disk covers a tombstone or marker before it is removed.
+// - The compacted offset on the disk covers a record before another is removed in its favour.
 // - An abort marker is removed only when the checkpoint on the disk no longer lists its transaction.
 class LogCompactor {
  public:
   // All must outlive it.
   LogCompactor(const PartitionDirectory* directory, const TopicSettings* settings, SegmentList* segments,
-               LogSyncer* syncer, LogRetention* retention, PurgedOffset* purged)
+               LogSyncer* syncer, LogRetention* retention, PurgedOffset* purged, RewindStateFile* rewind)
       : directory_(*directory),
         settings_(*settings),
         segments_(*segments),
         syncer_(*syncer),
         retention_(*retention),
-        purged_(*purged) {}
+        purged_(*purged),
+        rewind_(*rewind) {}
   LogCompactor(const LogCompactor&) = delete;
 
   // See PartitionLog::BeginCompaction.
@@ -50,6 +52,7 @@ class LogCompactor {
   absl::Status CheckCanInstall();
   absl::Status Install(const CompactionPlan& plan);
   absl::Status RaisePurgedOffset(const CompactionPlan& plan);
+  absl::Status RaiseCompactedOffset(const CompactionPlan& plan);
   // The index of the group's first segment; nullopt if its segments have changed since the pass was planned.
   std::optional<size_t> FindUnchanged(const CompactionGroup& group) const;
   std::string PathOf(const CompactionGroup& group, std::string_view suffix) const;
@@ -60,6 +63,7 @@ class LogCompactor {
   LogSyncer& syncer_;
   LogRetention& retention_;
   PurgedOffset& purged_;
+  RewindStateFile& rewind_;
   int64_t keep_tombstones_from_ = INT64_MAX;
   int64_t last_held_tombstone_ = -1;  // a pass is due once this offset may be removed; -1: none
   int64_t retry_after_ms_ = 0;        // set when a pass fails

@@ -31,12 +31,13 @@ class LogTruncator {
   absl::Status DeleteOldest(size_t count);
   // After recovery and truncation: scans the log for the producers whose latest batches were removed.
   absl::Status RestoreProducers();
+  // What TruncateTo would leave. REQUIRES: `offset` is below the end of the log, and not below its start.
+  absl::StatusOr<LogState> StateTruncatedTo(int64_t offset);
 
  private:
   // The part of a truncation that a shortage may stop: it changes no segment. Returns the state to apply, if any.
   absl::StatusOr<std::optional<LogState>> Prepare(int64_t offset, bool repairs_damage);
   absl::Status Apply(LogState next);
-  absl::StatusOr<LogState> StateTruncatedTo(int64_t offset);
   // Records that were to stay are corrupt, and the replica must leave the ISR before they are removed (B28). Stores the
   // damage, and returns a read error, after which callers keep the log open.
   absl::Status RefuseForDamage(const Segment& segment, const Damage& damage);

@@ -72,6 +72,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
   SYNOD_RETURN_IF_ERROR(files->ReleaseFromWal(path));
   SYNOD_RETURN_IF_ERROR(PrepareDirectory(files, path, topic_id));
   SYNOD_ASSIGN_OR_RETURN(const std::string purged, ReadSmallFile(files->loop_file_system(), path, kPurgedOffsetName));
+  SYNOD_ASSIGN_OR_RETURN(const std::string rewind, ReadSmallFile(files->loop_file_system(), path, kRewindStateName));
   absl::StatusOr<Recovered> recovered = Recover(files, path, topic_id, settings, clean, now_ms);
   if (absl::IsResourceExhausted(recovered.status()) && files->space()->ReleaseBallast()) {
     recovered = Recover(files, path, topic_id, settings, clean, now_ms);
@@ -80,6 +81,12 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
   recovered->purged_offset = DecodePurgedOffset(purged);
   if (!recovered->purged_offset.has_value() && !purged.empty())
     SLOG_WARN("{}: {} is corrupt; using the offset up to which the log was compacted", path, kPurgedOffsetName);
+  if (const std::optional<RewindState> state = DecodeRewindState(rewind)) {
+    recovered->rewind_state = *state;
+  } else if (!rewind.empty()) {
+    SLOG_WARN("{}: {} is corrupt, so `synod link rewind` may copy this replica again", path, kRewindStateName);
+    recovered->rewind_state.compacted_offset = RewindState::kUnknownOffset;
+  }
   auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
   // The partition may have been copied here, or meta.properties replaced.
   if (log->has_held_transactions()) SYNOD_RETURN_IF_ERROR(files->PreventDowngrade(log->path()));

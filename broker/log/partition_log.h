@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "broker/log/rewind_state.h"
 #include "broker/model/error_code.h"
 #include "broker/model/file_records.h"
 #include "broker/model/ids.h"
@@ -262,6 +263,14 @@ class PartitionLog {
   virtual int64_t purged_offset() const = 0;
   // For a follower, before it appends what it fetched. Durable when it returns.
   virtual absl::Status SetPurgedOffset(int64_t offset) = 0;
+  virtual const RewindState& rewind_state() const = 0;
+  // Durable when it returns.
+  virtual absl::Status SetRewindState(const RewindState& state) = 0;
+  // As in RewindState, and also for a log that an older release compacted.
+  virtual int64_t compacted_offset() const = 0;
+  // Whether compaction may have removed a record in favour of one that TruncateTo(offset) would remove, or leave
+  // uncommitted. Errors as of TruncateTo.
+  virtual absl::StatusOr<bool> CompactionReaches(int64_t offset) = 0;
   // Syncs the log and writes what makes the next Open quick, unless the log changes again.
   virtual absl::Status CloseCleanly() = 0;
   // The directory goes (its topic was deleted); after it only the destructor.

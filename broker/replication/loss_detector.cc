@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/losses.h"
 #include "broker/replication/loss_reports.h"
 
@@ -29,6 +30,9 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
   const LeaderEpoch epoch = std::max(log.last_epoch(), JournaledEpoch(id, partition.name().partition));
   // Without an epoch, the replica is new.
   const bool corrupt_wal = epoch != kNoEpoch && !UnjudgedWals(partition.directory()).empty();
+  // The stored high watermark may be from before `synod link rewind` shortened the log, which the link fills again.
+  if (log.rewind_state().rewound_in >= std::max(epoch.value(), 1) && parts_.image->links().Following(id) != nullptr)
+    high_watermark = 0;
   if (log.end_offset() < high_watermark || log.damaged_from() >= 0 || corrupt_wal)
     suspects_.insert_or_assign(partition.name(), Suspect{id, {epoch, high_watermark}, corrupt_wal});
 }

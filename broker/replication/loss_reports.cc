@@ -36,6 +36,7 @@ bool ElectionAcceptedSince(const Partition& partition, LeaderEpoch epoch) {
 }
 
 bool RewindPermitted(const Partition& partition) {
+  if (partition.follows_rewind()) return true;
   const cluster::LinkedTopic* const topic = partition.directory()->image().links().Following(partition.topic_id());
   if (topic == nullptr) return false;
   const cluster::LinkedPartition permit = topic->partition(partition.name().partition);
@@ -55,9 +56,8 @@ bool ReportTruncation(const Partition& partition, int64_t offset) {
   return partition.directory()->losses()->Report(std::move(loss));
 }
 
-void ReportRewind(const Partition& partition, const cluster::LogPosition& end) {
-  cluster::Loss loss =
-      LossOfReplica(cluster::kTruncatedLoss, partition, partition.log()->end_offset(), end.offset, end.epoch);
+void ReportRewind(const Partition& partition, int64_t from, const cluster::LogPosition& end) {
+  cluster::Loss loss = LossOfReplica(cluster::kTruncatedLoss, partition, from, end.offset, end.epoch);
   loss.reason = "`synod link rewind` moved these records to quarantine: see `synod topic quarantine`";
   loss.acknowledged = true;
   partition.directory()->losses()->Report(std::move(loss));

@@ -16,7 +16,7 @@ class Partition;
 // the report is durable; until then the log must not be truncated.
 bool ReportTruncation(const Partition& partition, int64_t offset);
 // A linked partition was truncated from `end` in `last_epoch` with an operator's permit (C3).
-void ReportRewind(const Partition& partition, const cluster::LogPosition& end);
+void ReportRewind(const Partition& partition, int64_t from, const cluster::LogPosition& end);
 
 // The replica is in sync, and lacks committed records. `known`: its high watermark before, and the last leader epoch
 // that it had seen.

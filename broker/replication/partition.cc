@@ -169,6 +169,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   if (!assignment.linked) log_->BeginEpoch(state.leader_epoch);
   tail_copy_.reset();
+  follows_rewind_ = false;
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
                                           log_->end_offset(), ", ISR ", ToString(state.isr)));
@@ -345,7 +346,8 @@ void Partition::Retain() {
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log_->settings().compact || compaction_held_ || !Intact()) return std::nullopt;
+  if (!log_->settings().compact || compaction_held_ || follows_rewind_ || AwaitsRewind() || !Intact())
+    return std::nullopt;
   if (leadership_.has_value()) {
     log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {

@@ -16,6 +16,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/cluster/link_znodes.h"
 #include "broker/log/partition_log.h"
 #include "broker/model/error_code.h"
 #include "broker/model/event_log.h"
@@ -173,8 +174,14 @@ class Partition {
   absl::Status AppendCopied(const OwnedBytes& batches);
   // Deletes the committed records below `offset`, or starts over there if the log ends earlier. REQUIRES: linked().
   void FollowSourceStart(int64_t offset);
-  // Rests, sets the records from `offset` on aside (B28), and truncates them. False: call again later.
-  bool Rewind(int64_t offset);
+  // Applies a permit before it leads in `epoch`: rests, sets records aside (B28), and truncates or empties the log.
+  // False: call again later.
+  bool Rewind(const cluster::LinkedPartition& permit, LeaderEpoch epoch);
+  // Call for every fetch from a leader or source, before its `batches` are appended. `their_compacted` is that log's
+  // compacted offset, or -1; `their_end` is its high watermark. False: they must not be appended.
+  bool NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end);
+  // Following: its leader has applied a permit, and this replica has yet to.
+  bool follows_rewind() const { return follows_rewind_; }
 
   // ---- leading: followers ----
   // A follower's log agrees with this one up to `offset`, and it asks for more: it has everything below.
@@ -251,6 +258,17 @@ class Partition {
   void Break(absl::Status why);
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
+  // Up to this offset the log may agree with a leader's in which `epoch` ends at `end_offset`.
+  int64_t CommonEnd(LeaderEpoch epoch, int64_t end_offset) const;
+  // Follows a rewind of the leader. kNothing: the rest of the answer applies.
+  Taken TakeRewind(const protocol::FetchResponse::Responses::Partitions& answer);
+  // Its last records may yet be cut, so compaction must not use them.
+  bool AwaitsRewind() const;
+  // As PartitionLog's. nullopt: ask again later.
+  std::optional<bool> CompactionReaches(int64_t offset);
+  // Sets the whole log aside, and begins an empty one at `offset`. False: call again later.
+  bool Restart(int64_t offset, const log::RewindState& state);
+  bool Store(const log::RewindState& state);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
   // Whether the records from `offset` on are in quarantine. If not, it begins to copy them there (B28).
@@ -288,6 +306,7 @@ class Partition {
   uint64_t rewrites_ = 0;
   bool compaction_held_ = false;
   bool compacting_ = false;
+  bool follows_rewind_ = false;
   bool needs_sync_ = surroundings_->options->sync_before_ack;  // before own_offset() covers the last append
   bool retired_ = false;
   bool log_dead_ = false;  // a disk error may have left it halfway through a change

@@ -1,7 +1,6 @@
 // What the leader of a linked partition does with the source's records (C1 to C3).
 #include <algorithm>
 
-#include "absl/strings/str_cat.h"
 #include "broker/replication/partition.h"
 #include "coordinator/base/check.h"
 
@@ -38,15 +37,6 @@ void Partition::FollowSourceStart(int64_t offset) {
   Notify(skips ? PartitionObserver::Change::kRole : PartitionObserver::Change::kStart);
   Settle();
   MaybeWantChange();
-}
-
-bool Partition::Rewind(int64_t offset) {
-  Rest();
-  // A truncation cannot keep what follows a corrupt header.
-  const int64_t damaged = log_->damaged_from();
-  if (!directory_->is_open() || !SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
-  LogInfo("truncating the log (synod link rewind)", absl::StrCat("from offset ", log_->end_offset(), " to ", offset));
-  return offset < log_->start_offset() ? StartAnewAt(offset, "synod link rewind") == Taken::kMoved : TruncateTo(offset);
 }
 
 }  // namespace synod::broker::replication

@@ -7,7 +7,6 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/topic_config.h"
-#include "broker/replication/loss_reports.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -82,14 +81,7 @@ void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info
 bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
   const cluster::LinkedTopic* const topic = parts_.image->links().Following(partition->topic_id());
   if (topic == nullptr || epoch < topic->epoch_floor || epoch == partition->epoch()) return true;
-  const cluster::LinkedPartition permit = topic->partition(partition->name().partition);
-  const log::PartitionLog& log = *partition->log();
-  if (permit.rewind_offset < 0 || log.end_offset() <= permit.rewind_offset || log.last_epoch() != permit.rewind_epoch)
-    return true;
-  const cluster::LogPosition end{log.last_epoch(), log.end_offset()};
-  if (!partition->Rewind(permit.rewind_offset)) return false;
-  ReportRewind(*partition, end);
-  return true;
+  return partition->Rewind(topic->partition(partition->name().partition), epoch);
 }
 
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {

@@ -38,6 +38,7 @@ void FetchSession::Handle(const RequestInfo& info, const protocol::FetchRequest&
   min_bytes_ = std::min(static_cast<size_t>(std::max(request.min_bytes, 0)), max_bytes_);
   isolation_ = replication::IsolationOf(reader_.reads_to_end(), request.isolation_level);
   knows_transactions_ = request.knows_transactions;
+  for_link_ = request.for_link;
   if (reader_.kind == Reader::Kind::kConsumer && parts_.options->rack_aware_fetch) rack_ = request.rack_id;
   loading_rounds_ = 0;
   AcceptAll();
@@ -249,7 +250,10 @@ bool FetchSession::AwaitsLeaderCheck() {
 void FetchSession::CompareLogs(Entry* entry) {
   const log::PartitionLog& log = *entry->partition->log();
   const Wish& wish = entry->wish;
-  if (wish.last_fetched_epoch >= 0) {
+  if (wish.rewound_in >= 0 && wish.rewound_in < log.rewind_state().restarted_in && wish.fetch_offset > 0) {
+    // Its records belong to the copy that `synod link rewind` has replaced, whatever their offsets and epochs (C3).
+    entry->diverging = {kNoEpoch, 0};
+  } else if (wish.last_fetched_epoch >= 0) {
     const log::EpochEnd end = log.EndOfEpoch(LeaderEpoch(wish.last_fetched_epoch));
     if (end.end_offset < 0) {
       // A linked log lacks its leader's epoch, which consumers know, and an empty one may have no epoch at all (C2).
@@ -474,9 +478,19 @@ void FetchSession::Describe(const Entry& entry, Answer* answer) const {
   answer->preferred_read_replica = entry.sent_to.value();
   answer->last_stable_offset = entry.partition->last_stable_offset();
   answer->log_start_offset = entry.partition->log()->start_offset();
+  const log::PartitionLog& log = *entry.partition->log();
   if (reader_.kind == Reader::Kind::kFollower) {
-    const log::PartitionLog& log = *entry.partition->log();
     answer->purged_offset = std::min(log.purged_offset(), log.end_offset());
+    if (log.compacted_offset() > 0) answer->compacted_offset = log.compacted_offset();
+    if (entry.wish.rewound_in >= 0 && entry.wish.rewound_in != log.rewind_state().rewound_in) {
+      answer->rewound_in = log.rewind_state().rewound_in;
+      answer->restarted_in = log.rewind_state().restarted_in;
+    }
+  } else if (for_link_) {
+    answer->compacted_offset = log.compacted_offset();
+    // A new copy may lack tombstones that its own source had removed.
+    answer->tombstones_from =
+        std::max(log.purged_offset(), log.rewind_state().restarted_in > 0 ? log.compacted_offset() : 0);
   }
   if (isolation_ == replication::Isolation::kReadCommitted) answer->aborted_transactions.emplace();
 }

@@ -138,6 +138,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   replication::Isolation isolation_ = replication::Isolation::kReadUncommitted;
   std::string rack_;  // of a consumer, if replicas are selected by rack
   bool knows_transactions_ = false;
+  bool for_link_ = false;
   Deadlines::Id deadline_;
   bool looking_soon_ = false;
   bool waits_for_throttle_ = false;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/link_rewind.h"
 #include "broker/cluster/link_rules.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/check.h"
@@ -106,8 +107,8 @@ LinkFault Cursor::CheckNext(const LocalLog& log, const BatchHeader& batch, int64
     return {cluster::kLinkBlocked,
             absl::StrCat("the controller has yet to raise the leader epoch above the source's ", batch.leader_epoch)};
   const bool compacted = batch.base_offset > expected || batch.record_count <= batch.last_offset_delta;
-  // Half of the time is a margin for clocks, and for a former leader of the source that told an old end.
-  if (compacted && log.tombstone_ms >= 0 && log.start < log.end && now_ms - state_.current_ms > log.tombstone_ms / 2) {
+  if (compacted && log.start < log.end &&
+      cluster::MayMissTombstone(log.end, tombstones_from_, now_ms - state_.current_ms, log.tombstone_ms)) {
     state_.stale = true;
     return {cluster::kLinkStale};
   }

@@ -44,6 +44,8 @@ class Cursor {
   cluster::LinkFault OnEpochEnd(const LocalLog& log, int64_t end_offset);
   // Without a fault, the log is to follow this start.
   cluster::LinkFault OnStart(const LocalLog& log, int64_t start_offset);
+  // Call before OnRecords. The source has removed no tombstone from `offset` on; -1: it does not say.
+  void OnTombstonesFrom(int64_t offset) { tombstones_from_ = offset; }
   // Shortens `records` to the batches that are to be appended.
   cluster::LinkFault OnRecords(const LocalLog& log, int64_t source_end, int64_t asked_ms, int64_t now_ms,
                                std::string_view* records);
@@ -74,6 +76,7 @@ class Cursor {
   Step step_ = Step::kFetch;
   bool verified_ = false;
   int64_t source_end_ = 0;
+  int64_t tombstones_from_ = -1;
   int64_t goal_end_ = 0, goal_ms_ = 0;  // the source had this end at this time
 };
 

@@ -188,7 +188,8 @@ TEST_F(TruncatedRecordsTest, B28ACorruptHeaderBeforeTheDivergenceIsRepairedLikeO
 TEST_F(TruncatedRecordsTest, B28ARewindSetsAsideWhatACorruptHeaderMakesItRemove) {
   brokers_.disk(1).FlipBit(kFirstSegment, 7, 0);
   Partition* const replica = brokers_.Replica(1);
-  ASSERT_TRUE(brokers_.RunUntil([&] { return replica->Rewind(2); }));
+  const cluster::LinkedPartition permit{.rewind_epoch = replica->log()->last_epoch(), .rewind_offset = 2};
+  ASSERT_TRUE(brokers_.RunUntil([&] { return replica->Rewind(permit, replica->epoch() + 1); }));
   ASSERT_EQ(replica->log()->end_offset(), 0);
   Records adopted = Adopt(1);
   adopted.merge(Adopt(1));  // one copy is from before the damage was found
