@@ -143,7 +143,13 @@ void BrokerConnections::RunOnEach(const std::vector<int32_t>& brokers,
       running[id] = std::async(std::launch::async, run, id, &connections_[id]);
   }
   for (auto& [id, outcome] : running) {
-    if (const absl::Status status = outcome.get(); !status.ok()) Fail(id, status).IgnoreError();
+    const absl::Status status = outcome.get();
+    if (status.ok()) continue;
+    const bool connected = connections_.at(id) != nullptr;
+    const absl::Status named = Fail(id, status);
+    if (connected) continue;
+    connections_.erase(id);
+    failures_[id] = named;
   }
 }
 
