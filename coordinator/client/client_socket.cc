@@ -15,8 +15,10 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/system_tcp.h"
 #include "coordinator/client/host_names.h"
 #include "coordinator/client/stream_loop.h"
+#include "coordinator/client/tls_relay.h"
 
 namespace synod::client {
 namespace {
@@ -58,6 +60,17 @@ std::string ClientHello() {
   return hello;
 }
 
+// The kernel takes megabytes at once, which a slow line delivers long after the last call of send.
+bool AwaitWhileDelivering(int fd, short events, WaitLimit limit, absl::Duration idle, const TlsRelay* relay) {
+  if (idle <= absl::ZeroDuration()) return AwaitSocket(fd, events, limit);
+  const auto delivered = [&] { return ReadTcpState(relay != nullptr ? relay->tcp_socket() : fd).delivered; };
+  for (uint64_t before = delivered(); !AwaitSocket(fd, events, limit); limit.until = MonotonicNow() + idle) {
+    const uint64_t now = delivered();
+    if (now < std::exchange(before, now) + kTcpProgressBytesMin) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 Descriptor::~Descriptor() {
@@ -76,8 +89,8 @@ bool AwaitSocket(int fd, short events, const WaitLimit& limit) {
   }
 }
 
-bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle) {
-  while (!bytes.empty() && AwaitSocket(fd, POLLOUT, limit)) {
+bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle, const TlsRelay* relay) {
+  while (!bytes.empty() && AwaitWhileDelivering(fd, POLLOUT, limit, idle, relay)) {
     const ssize_t sent = send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
     if (sent < 0) break;
     bytes.remove_prefix(static_cast<size_t>(sent));
@@ -86,10 +99,10 @@ bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idl
   return bytes.empty();
 }
 
-bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle) {
+bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle, const TlsRelay* relay) {
   bytes->resize(size);
   size_t have = 0;
-  while (have < size && AwaitSocket(fd, POLLIN, limit)) {
+  while (have < size && AwaitWhileDelivering(fd, POLLIN, limit, idle, relay)) {
     const ssize_t got = recv(fd, bytes->data() + have, size - have, MSG_DONTWAIT);
     if (got <= 0) break;
     have += static_cast<size_t>(got);

@@ -10,6 +10,8 @@
 
 namespace synod::client {
 
+class TlsRelay;
+
 // Owns a file descriptor. One thread.
 class Descriptor {
  public:
@@ -37,9 +39,12 @@ std::string HostOf(std::string_view address);
 bool AwaitSocket(int fd, short events, const WaitLimit& limit);
 
 // Both return false at the limit and if the connection ends. Each transfer extends the limit to at least `idle` later.
-bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle = {});
+// So does the delivery of bytes that were sent before, on the TCP socket of `relay` if there is one.
+bool SendAll(int fd, std::string_view bytes, WaitLimit limit, absl::Duration idle = {},
+             const TlsRelay* relay = nullptr);
 // Replaces `bytes` with what has arrived, which is less than `size` after a failure.
-bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle = {});
+bool ReceiveAll(int fd, size_t size, std::string* bytes, WaitLimit limit, absl::Duration idle = {},
+                const TlsRelay* relay = nullptr);
 
 // Connects to each address of the host in turn. The limit does not interrupt the name lookup. Unavailable.
 absl::StatusOr<Descriptor> ConnectSocket(const std::string& address, const WaitLimit& limit);

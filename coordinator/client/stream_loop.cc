@@ -16,9 +16,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "coordinator/base/check.h"
+#include "coordinator/base/system_tcp.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/client/channels.h"
+#include "coordinator/client/completion_queue.h"
 #include "coordinator/client/host_names.h"
 #include "coordinator/client/tls_probe.h"
 
@@ -26,20 +29,6 @@ namespace synod::client {
 namespace {
 
 constexpr char kSessionMethod[] = "/synod.v1.Coordination/Session";
-
-// What the completion queue hands back. Deletes itself or not, as its owner decides.
-struct Tag {
-  virtual ~Tag() = default;
-  virtual void Done(bool ok) = 0;
-};
-
-// A tag that forwards to a member.
-template <typename T, void (T::*kMember)(bool)>
-struct MemberTag : Tag {
-  explicit MemberTag(T* owner) : owner(owner) {}
-  void Done(bool ok) override { (owner->*kMember)(ok); }
-  T* owner;
-};
 
 absl::Status ToAbsl(const grpc::Status& status) {
   std::string message = status.error_message();
@@ -65,15 +54,6 @@ std::string ToString(const grpc::ByteBuffer& buffer) {
   grpc::Slice slice;
   if (!buffer.DumpToSingleSlice(&slice).ok()) return "";
   return std::string(reinterpret_cast<const char*>(slice.begin()), slice.size());
-}
-
-gpr_timespec GprTime(absl::Duration monotonic) {
-  if (monotonic == absl::InfiniteDuration()) return gpr_inf_future(GPR_CLOCK_REALTIME);
-  const absl::Duration wait = monotonic - MonotonicNow();
-  if (wait <= absl::ZeroDuration()) return gpr_time_0(GPR_CLOCK_MONOTONIC);
-  // Rounded up: waking just before the time would make the loop spin until it has come.
-  const int64_t ns = std::min<int64_t>(absl::ToInt64Nanoseconds(wait), int64_t{3'600'000'000'000}) + 50'000;
-  return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_nanos(ns, GPR_TIMESPAN));
 }
 
 }  // namespace
@@ -351,13 +331,34 @@ struct StreamLoop::Impl::UnaryCall {
   void Send() {
     outcome.sent = true;
     const int64_t ms = std::max<int64_t>(1, absl::ToInt64Milliseconds(timeout));
-    context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(ms, GPR_TIMESPAN)));
+    if (limit == Limit::kSilence) {
+      traffic = Traffic();
+      Watch();
+    } else {
+      context.set_deadline(gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(ms, GPR_TIMESPAN)));
+    }
     call = stub.PrepareUnaryCall(&context, method, request, &loop->queue);
     call->StartCall();
     call->Finish(&reply, &status, static_cast<Tag*>(&finished_tag));
   }
+  uint64_t Traffic() const {
+    uint32_t port = 0;
+    return absl::SimpleAtoi(ServerAddress::Parse(address).port, &port) ? TcpTrafficToPort(static_cast<uint16_t>(port))
+                                                                       : 0;
+  }
+  void Watch() { watch.emplace().Set(&loop->queue, GprTime(MonotonicNow() + timeout), static_cast<Tag*>(&watch_tag)); }
+  void Watched(bool) {
+    watch.reset();
+    if (finished) return Finished(true);
+    const uint64_t before = std::exchange(traffic, Traffic());
+    if (traffic >= before + kTcpProgressBytesMin) return Watch();
+    silent = true;
+    context.TryCancel();
+  }
   void Finished(bool) {
-    outcome.status = ToAbsl(status);
+    finished = true;
+    if (watch.has_value()) return watch->Cancel();  // its tag comes back first
+    outcome.status = silent && !status.ok() ? absl::DeadlineExceededError("Deadline Exceeded") : ToAbsl(status);
     outcome.details = status.error_details();
     if (status.ok()) outcome.reply = ToString(reply);
     if (!status.ok() && loop->channels.use_tls()) ExplainTls();
@@ -396,6 +397,10 @@ struct StreamLoop::Impl::UnaryCall {
   grpc::ByteBuffer request;
   absl::Duration connect_until;
   absl::Duration timeout;
+  Limit limit = Limit::kWholeCall;
+  std::optional<grpc::Alarm> watch;  // for silence
+  uint64_t traffic = 0;              // when it was set
+  bool silent = false, finished = false;
   bool was_connecting = false;
   grpc::ClientContext context;
   std::unique_ptr<grpc::GenericClientAsyncResponseReader> call;
@@ -403,6 +408,7 @@ struct StreamLoop::Impl::UnaryCall {
   grpc::Status status;
   CallOutcome outcome;
   MemberTag<UnaryCall, &UnaryCall::StateChanged> state_tag{this};
+  MemberTag<UnaryCall, &UnaryCall::Watched> watch_tag{this};
   MemberTag<UnaryCall, &UnaryCall::Finished> finished_tag{this};
 };
 
@@ -462,8 +468,8 @@ std::unique_ptr<ByteStream> StreamLoop::OpenAnswers(const std::string& address, 
 
 void StreamLoop::Call(const std::string& address, const std::string& method, const std::string& request,
                       absl::Duration connect_timeout, absl::Duration timeout,
-                      absl::AnyInvocable<void(CallOutcome)> done) {
-  auto begin = [loop = impl_.get(), address, method, request = ToBuffer(request), connect_timeout, timeout,
+                      absl::AnyInvocable<void(CallOutcome)> done, Limit limit) {
+  auto begin = [loop = impl_.get(), address, method, request = ToBuffer(request), connect_timeout, timeout, limit,
                 done = std::move(done)](const absl::StatusOr<ServerAddress>& server) mutable {
     if (!server.ok()) return done({server.status(), /*sent=*/false, "", ""});
     std::shared_ptr<Channels::Channel>& kept = loop->kept[address];
@@ -473,6 +479,7 @@ void StreamLoop::Call(const std::string& address, const std::string& method, con
     call->request = request;
     call->connect_until = MonotonicNow() + connect_timeout;
     call->timeout = timeout;
+    call->limit = limit;
     call->Begin();
   };
   if (const auto kept = impl_->kept.find(address); kept != impl_->kept.end()) {

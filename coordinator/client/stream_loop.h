@@ -79,11 +79,15 @@ class StreamLoop {
   std::unique_ptr<ByteStream> OpenAnswers(const std::string& address, const std::string& method, std::string request,
                                           absl::Duration connect_timeout, StreamHandler* handler);
 
+  // What the timeout of a call measures. Silence is that of all the process's connections to the server's port, so it
+  // suits a tool that makes one large call at a time.
+  enum class Limit : bool { kWholeCall, kSilence };
   // A unary call of `method` ("/synod.v1.Coordination/Call"), on a connection that is kept per address. The call is
   // sent only once the connection stands, so that a failure before is known to have had no effect. `done` runs on the
   // loop's thread. Loop's thread only.
   void Call(const std::string& address, const std::string& method, const std::string& request,
-            absl::Duration connect_timeout, absl::Duration timeout, absl::AnyInvocable<void(CallOutcome)> done);
+            absl::Duration connect_timeout, absl::Duration timeout, absl::AnyInvocable<void(CallOutcome)> done,
+            Limit limit = Limit::kWholeCall);
 
   // A host name in an address is looked up for each new connection, which begins with the name's next IP address
   // (host_names.h). This many connections lead to all addresses of any name that was used. Loop's thread only.

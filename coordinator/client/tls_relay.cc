@@ -289,6 +289,7 @@ std::string TlsRelay::failure() const {
 absl::Status TlsRelay::Run() {
   SYNOD_ASSIGN_OR_RETURN(const VerifiedConnection connection, ConnectToAny(options_, own_end_.get()));
   SSL* const ssl = connection.ssl.get();
+  tcp_socket_ = connection.socket.get();
   if (!MarkEstablished()) return absl::OkStatus();
   // A6: a reload that distrusts or revokes the server's certificate ends the connection.
   const auto recheck = [&, server = tls::PeerCertificateOf(ssl).value_or(tls::PeerCertificate())] {

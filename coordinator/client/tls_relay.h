@@ -43,6 +43,8 @@ class TlsRelay {
   void Stop();
   // Whether the connection was never established. If so it is stopped, and no byte will ever reach the server.
   bool StopUnlessEstablished();
+  // The TCP socket, only to read its state; -1 until it is connected.
+  int tcp_socket() const { return tcp_socket_; }
   bool finished() const { return finished_; }
   // Why the connection failed; empty if it has not, or was just closed. It is set before the user's end reads EOF.
   std::string failure() const;
@@ -59,6 +61,7 @@ class TlsRelay {
   mutable std::mutex mutex_;  // guards established_ and failure_
   bool established_ = false;
   std::string failure_;
+  std::atomic<int> tcp_socket_ = -1;
   std::atomic<bool> finished_ = false;
   std::thread thread_;
 };

@@ -60,8 +60,10 @@ std::future<client::CallOutcome> BackupClient::Send(const std::string& server, c
   auto promise = std::make_shared<std::promise<client::CallOutcome>>();
   std::future<client::CallOutcome> future = promise->get_future();
   loop_.Post([this, server, method, bytes = request.SerializeAsString(), timeout, promise] {
-    loop_.Call(server, "/synod.v1.Backup/" + method, bytes, std::min(timeout, kBackupProbeTimeout), timeout,
-               [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); });
+    loop_.Call(
+        server, "/synod.v1.Backup/" + method, bytes, std::min(timeout, kBackupProbeTimeout), timeout,
+        [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); },
+        client::StreamLoop::Limit::kSilence);
   });
   return future;
 }

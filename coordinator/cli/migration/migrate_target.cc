@@ -45,8 +45,10 @@ void MigrateTarget::Send(const std::string& method, const google::protobuf::Mess
   auto promise = std::make_shared<std::promise<client::CallOutcome>>();
   call_ = promise->get_future();
   loop_.Post([this, server = addresses_[server_], method, bytes = request.SerializeAsString(), promise] {
-    loop_.Call(server, "/synod.v1.Migration/" + method, bytes, std::min(timeout_, kMigrateConnectTimeout), timeout_,
-               [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); });
+    loop_.Call(
+        server, "/synod.v1.Migration/" + method, bytes, std::min(timeout_, kMigrateConnectTimeout), timeout_,
+        [promise](client::CallOutcome outcome) { promise->set_value(std::move(outcome)); },
+        client::StreamLoop::Limit::kSilence);
   });
 }
 
