@@ -15,6 +15,7 @@ void SnapshotSender::Begin(ServerId peer, LogIndex at_least, bool for_core, absl
     it->second.connected = true;
     it->second.for_core |= for_core;
     it->second.heard = now;
+    it->second.next = 0;  // no chunk is on its way
     Offer(peer, it->second, now);
     return;
   }
@@ -65,8 +66,10 @@ void SnapshotSender::OnProgress(ServerId peer, const interfaces::SnapshotProgres
     case interfaces::SnapshotProgress::State::kReceiving:
       break;
   }
+  // An offer follows the chunks that were sent before it, and on a slow line these are acknowledged first.
+  const bool arriving = progress.next_chunk > transfer.acknowledged && progress.next_chunk < transfer.next;
   transfer.acknowledged = progress.next_chunk;
-  if (!transfer.receiving) {  // the answer to an offer: go on from where the receiver is
+  if (!transfer.receiving && !arriving) {  // the answer to an offer: go on from where the receiver is
     transfer.receiving = true;
     transfer.next = progress.next_chunk;
   }
@@ -130,7 +133,7 @@ void SnapshotSender::Tick(absl::Duration now) {
     if (now - transfer.heard > kGiveUp) {
       dead.push_back(peer);
     } else if (transfer.connected && now - std::max(transfer.heard, transfer.offered) > kOfferAgain) {
-      Offer(peer, transfer, now);  // an offer, a chunk or an answer was lost
+      Offer(peer, transfer, now);  // an offer, a chunk or an answer may be lost
     } else {
       Pump(peer, transfer);
     }

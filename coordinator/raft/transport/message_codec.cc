@@ -340,7 +340,7 @@ constexpr Row kRows[] = {
     {FrameKind::kConsensus, Lane::kUrgent},        {FrameKind::kForward, Lane::kForward},
     {FrameKind::kForwardCredit, Lane::kUrgent},    {FrameKind::kService, Lane::kUrgent},
     {FrameKind::kRepairRequest, Lane::kUrgent},    {FrameKind::kRepairReply, Lane::kForward},
-    {FrameKind::kSnapshotOffer, Lane::kUrgent},    {FrameKind::kSnapshotData, Lane::kSnapshot},
+    {FrameKind::kSnapshotOffer, Lane::kSnapshot},  {FrameKind::kSnapshotData, Lane::kSnapshot},
     {FrameKind::kSnapshotProgress, Lane::kUrgent}, {FrameKind::kSnapshotRequest, Lane::kUrgent},
     {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kRosterNotice, Lane::kUrgent},
     {FrameKind::kAcknowledged, Lane::kUrgent},     {FrameKind::kConsensus, Lane::kUrgent},

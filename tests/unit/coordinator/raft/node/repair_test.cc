@@ -159,6 +159,27 @@ TEST_F(NodeTest, TheCoreHearsOfTheEndOfATransferThatANewerOneReplaced) {
   EXPECT_EQ(ended, 1);
 }
 
+TEST_F(NodeTest, D9ChunksThatAreSlowAreNotSentAgainButLostOnesAre) {
+  SnapshotSender sender({&executor_, &executor_, &snapshots_, &transport_, 100, StorageId(1), [] { return Term(1); },
+                         [](ServerId, bool) {}, nullptr});
+  snapshots_.chunk = interfaces::SnapshotChunk();
+  absl::Duration now;
+  sender.Begin(ServerId(2), snapshots_.newest = LogIndex(10), /*for_core=*/true, now);
+  const uint64_t id = transport_.Take<interfaces::SnapshotOffer>().at(0).second.id;
+  // Returns the number of chunks that are sent in answer.
+  const auto report = [&](uint64_t next_chunk, absl::Duration after) {
+    sender.Tick(now += after);
+    sender.OnProgress(ServerId(2), {id, next_chunk, interfaces::SnapshotProgress::State::kReceiving}, now);
+    Run(absl::Milliseconds(10));
+    return transport_.Take<interfaces::SnapshotData>().size();
+  };
+  ASSERT_EQ(report(0, {}), 8u);
+  for (uint64_t chunk = 1; chunk < 8; ++chunk) EXPECT_EQ(report(chunk, absl::Seconds(3)), 0u) << chunk;
+  EXPECT_EQ(report(8, absl::Seconds(3)), 8u);
+  EXPECT_EQ(report(8, {}), 0u) << "the answer to an offer that had waited behind the chunks";
+  EXPECT_EQ(report(8, absl::Seconds(3)), 8u) << "the answer to a new offer";
+}
+
 TEST_F(NodeTest, WhoIsAskedForAnAppliedRecordThatHasRottedTakesASnapshot) {
   consensus::RecoveredLog recovered = HundredEntries(&log_);
   recovered.commit = LogIndex(90);

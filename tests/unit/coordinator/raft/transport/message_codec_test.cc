@@ -308,6 +308,7 @@ TEST(LaneOf, VotesAndAcknowledgementsGoBeforeForwardsAndThoseBeforeSnapshots) { 
   EXPECT_EQ(LaneOf(interfaces::ServiceMessage{}), Lane::kUrgent);
   EXPECT_EQ(LaneOf(interfaces::Forward{}), Lane::kForward);
   EXPECT_EQ(LaneOf(interfaces::SnapshotData{}), Lane::kSnapshot);
+  EXPECT_EQ(LaneOf(interfaces::SnapshotOffer{}), Lane::kSnapshot) << "its answer tells which chunks were lost";
 }
 
 }  // namespace
