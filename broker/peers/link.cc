@@ -19,6 +19,10 @@ constexpr size_t kKeptBufferBytes = 2 << 20;  // one that grew beyond is given b
 constexpr int kSmallAnswersInARow = 16;       // a busy follower gets some between the large ones
 constexpr size_t kMaxAnswerBytes = 256 << 20;
 constexpr int kLargeAnswersMax = 2;
+constexpr int kSlowAnswersMax = 32;
+// Nothing is read until these are written, so the sockets' buffers must hold them.
+constexpr size_t kPipelinedBytes = 64 << 10;
+constexpr std::chrono::seconds kRecentUse{1}, kForgottenAfter{60};
 constexpr double kRenewAt = 0.8;  // of the lifetime of a SASL session
 
 }  // namespace
@@ -31,25 +35,60 @@ Link::Link(const Parts& parts, PeerFetches::Address address, Observer observer)
       in_(new char[kFirstBufferBytes]),
       in_size_(kFirstBufferBytes) {}
 
-void Link::Ask(PeerFetches::Encode encode, absl::Duration timeout, Take done) {
-  out_.clear();
-  encode(++correlation_id_, &out_);
-  take_ = std::move(done);
-  deadline_.expires_after(absl::ToChronoNanoseconds(timeout));
-  deadline_.async_wait([self = shared_from_this(), turn = ++turn_, timeout](const asio::error_code& error) {
-    if (error || turn != self->turn_) return;
-    self->Fail(absl::DeadlineExceededError(absl::StrCat("no response within ", absl::FormatDuration(timeout))));
-  });
-  stream_ != nullptr ? Proceed() : Connect(timeout);
+bool Link::Neglected() const {
+  const auto unused = std::chrono::steady_clock::now() - answered_at_;
+  return idle() && unused > kRecentUse && (unused > kForgottenAfter || !Established());
 }
 
-void Link::Connect(absl::Duration timeout) {
+bool Link::Receives() const {
+  return !takes_.empty() && !login_ && State().received >= received_before_ + kTcpProgressBytesMin;
+}
+
+void Link::Ask(PeerFetches::Encode encode, absl::Duration timeout, bool pipelined, Take done) {
+  if (!idle()) return encode(++correlation_id_, &queued_.emplace_back(Queued{"", std::move(done)}).frame);
+  out_.clear();
+  encode(++correlation_id_, &out_);
+  takes_.push_back(std::move(done));
+  timeout_ = timeout;
+  pipelines_ = pipelined;
+  BeginWait();
+  stream_ != nullptr ? Proceed() : Connect();
+}
+
+void Link::BeginWait() {
+  const TcpState state = State();
+  received_before_ = state.received;
+  WatchTraffic(state.traffic());
+}
+
+void Link::WatchTraffic(uint64_t before) {
+  deadline_.expires_after(absl::ToChronoNanoseconds(timeout_));
+  deadline_.async_wait([this, self = shared_from_this(), turn = ++turn_, before](const asio::error_code& error) {
+    if (error || turn != turn_) return;
+    const uint64_t traffic = State().traffic();
+    if (traffic < before + kTcpProgressBytesMin) {
+      return Fail(absl::DeadlineExceededError(absl::StrCat(
+          Receives() ? "the response has stalled for " : "no response within ", absl::FormatDuration(timeout_))));
+    }
+    if (parts_.limits != nullptr && slow_answer_ == nullptr) {
+      if (parts_.limits->slow_answers.use_count() > kSlowAnswersMax) {
+        return Fail(absl::UnavailableError(absl::StrCat("over ", kSlowAnswersMax, " responses take longer than ",
+                                                        absl::FormatDuration(timeout_), "; check the line")));
+      }
+      slow_answer_ = parts_.limits->slow_answers;
+    }
+    WatchTraffic(traffic);
+  });
+}
+
+void Link::Connect() {
   auto connected = [self = shared_from_this()](absl::StatusOr<std::unique_ptr<net::ByteStream>> stream) {
     if (self->closed_) return;
     if (!stream.ok()) return self->Fail(absl::UnavailableError(stream.status().message()));
+    self->socket_ = net::DescriptorOfTcpStream(stream->get());
     self->Secure(*std::move(stream));
   };
-  net::ConnectTcp(&parts_.loop->context(), parts_.resolver, address_.host, address_.port, timeout,
+  net::ConnectTcp(&parts_.loop->context(), parts_.resolver, address_.host, address_.port, timeout_,
                   std::move(connected));
 }
 
@@ -113,13 +152,13 @@ void Link::Send(std::string_view frame) {
 void Link::AwaitAnswer() {
   in_used_ = 0;
   auto* const source = dynamic_cast<net::FrameSource*>(stream_.get());
-  if (source == nullptr) return Read(in_size_);  // most answers are small, and come whole with the first read
+  if (source == nullptr) return Read(FirstRead());  // most answers are small, and come whole with the first read
   stream_->WaitReadable([self = shared_from_this(), source] {
     const net::WholeFrame frame = source->TakeFrame();
-    if (frame.bytes == nullptr) return self->OnRead(self->stream_->Read({self->in_.get(), self->in_size_}));
+    if (frame.bytes == nullptr) return self->OnRead(self->stream_->Read({self->in_.get(), self->FirstRead()}));
     const std::string_view whole(frame.bytes.get(), frame.size);
     ReceiveBuffer buffer({frame.bytes, whole}, kWholeAnswerBytesMax);
-    self->OnAnswer(whole, &buffer);
+    if (self->OnAnswer(whole, &buffer)) self->Continue();
   });
 }
 
@@ -132,7 +171,7 @@ void Link::OnRead(net::IoResult result) {
   if (closed_) return;
   if (result.error) return Fail(net::StreamErrorToStatus(result.error));
   in_used_ += result.bytes;
-  if (in_used_ < protocol::kFrameSizeBytes) return Read(in_size_);
+  if (in_used_ < protocol::kFrameSizeBytes) return Read(FirstRead());
   const int64_t size = protocol::FrameSize({in_.get(), in_used_});
   const size_t whole = protocol::kFrameSizeBytes + static_cast<size_t>(std::max<int64_t>(size, 0));
   if (size < 0 || whole > kMaxAnswerBytes || in_used_ > whole) {
@@ -140,10 +179,10 @@ void Link::OnRead(net::IoResult result) {
         absl::StrCat("invalid response size ", size,
                      "; check advertised.listeners of that broker, and the protocol of its listener")));
   }
-  if (whole > kWholeAnswerBytesMax && large_answer_ == nullptr) {
-    if (parts_.large_answers.use_count() > kLargeAnswersMax)
+  if (whole > kWholeAnswerBytesMax && parts_.limits != nullptr && large_answer_ == nullptr) {
+    if (parts_.limits->large_answers.use_count() > kLargeAnswersMax)
       return Fail(absl::UnavailableError(absl::StrCat("no room for a third large response, of ", size, " bytes")));
-    large_answer_ = parts_.large_answers.lock();
+    large_answer_ = parts_.limits->large_answers;
   }
   if (whole > in_size_) {
     in_size_ = std::bit_ceil(whole);  // pages that are never used cost nothing
@@ -153,39 +192,64 @@ void Link::OnRead(net::IoResult result) {
   }
   if (in_used_ < whole) return Read(whole);
   ReceiveBuffer buffer({in_, {in_.get(), in_size_}});
-  OnAnswer({in_.get(), whole}, &buffer);
+  const bool more = OnAnswer({in_.get(), whole}, &buffer);
   small_answers_ = whole <= kFirstBufferBytes ? std::min(small_answers_ + 1, kSmallAnswersInARow) : 0;
   const bool was_limited = std::exchange(large_answer_, nullptr) != nullptr;
   if (was_limited || buffer.shared() || (in_size_ > kKeptBufferBytes && small_answers_ == kSmallAnswersInARow)) {
     in_.reset(new char[kFirstBufferBytes]);
     in_size_ = kFirstBufferBytes;
   }
+  if (more) Continue();
 }
 
-void Link::OnAnswer(std::string_view whole, ReceiveBuffer* buffer) {
+bool Link::OnAnswer(std::string_view whole, ReceiveBuffer* buffer) {
   const std::string_view frame = whole.substr(protocol::kFrameSizeBytes);
-  if (login_) return ContinueLogin(login_->Received(frame));
-  if (protocol::CorrelationIdOf(frame) != correlation_id_) {
-    return Fail(absl::DataLossError("the correlation id of the response does not match the request"));
+  if (login_) {
+    ContinueLogin(login_->Received(frame));
+    return false;
+  }
+  if (protocol::CorrelationIdOf(frame) != ++answered_id_) {
+    Fail(absl::DataLossError("the correlation id of the response does not match the request"));
+    return false;
   }
   ++turn_;
   deadline_.cancel();
-  std::exchange(take_, nullptr)(frame, buffer);
+  slow_answer_ = nullptr;
+  answered_at_ = std::chrono::steady_clock::now();
+  Take take = std::move(takes_.front());
+  takes_.pop_front();
+  const bool more = !idle();  // otherwise the callback may begin a request itself
+  take(frame, buffer);
   if (!closed_ && !std::exchange(answered_, true)) observer_(absl::OkStatus());
+  return more && !closed_;
+}
+
+void Link::Continue() {
+  BeginWait();
+  if (!takes_.empty()) return AwaitAnswer();
+  out_.clear();
+  for (; !queued_.empty() && out_.size() < kPipelinedBytes; queued_.pop_front()) {
+    out_ += queued_.front().frame;
+    takes_.push_back(std::move(queued_.front().take));
+  }
+  Proceed();
 }
 
 void Link::Fail(absl::Status status) {
-  Take take = std::exchange(take_, nullptr);
+  std::deque<Take> takes = std::move(takes_);
+  for (Queued& queued : queued_) takes.push_back(std::move(queued.take));
   Close();
   observer_(status);
-  if (take) take(std::move(status), nullptr);
+  for (Take& take : takes) take(status, nullptr);
 }
 
 void Link::Close() {
   if (std::exchange(closed_, true)) return;
   ++turn_;
-  take_ = nullptr;
-  large_answer_ = nullptr;
+  takes_.clear();
+  queued_.clear();
+  large_answer_ = slow_answer_ = nullptr;
+  socket_ = -1;
   if (stream_ != nullptr) stream_->Close();
   deadline_.cancel();
 }

@@ -26,9 +26,9 @@ PeerFetches::~PeerFetches() {
   }
 }
 
-void PeerFetches::SetForeign(std::string label) {
+void PeerFetches::SetForeign(std::string label, std::shared_ptr<Limits> limits) {
   label_ = std::move(label);
-  large_answers_ = std::make_shared<char>();
+  limits_ = std::move(limits);
 }
 
 void PeerFetches::Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
@@ -47,13 +47,28 @@ void PeerFetches::Exchange(BrokerId broker, Encode encode, absl::Duration timeou
   Ask(broker, encode, timeout, [done = std::move(done)](const Frame& frame, ReceiveBuffer*) mutable { done(frame); });
 }
 
-void PeerFetches::Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done) {
-  if (const std::shared_ptr<Link> link = LinkTo(broker)) return link->Ask(encode, timeout, std::move(done));
+void PeerFetches::Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done, bool pipelined) {
+  if (const std::shared_ptr<Link> link = LinkTo(broker, pipelined))
+    return link->Ask(encode, timeout, pipelined, std::move(done));
   loop_->Post(
       [done = std::move(done)]() mutable { done(absl::UnavailableError("the broker is not registered"), nullptr); });
 }
 
-std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
+bool PeerFetches::Receives(BrokerId broker) const {
+  const auto peer = peers_.find(broker);
+  return peer != peers_.end() && std::ranges::any_of(peer->second.links, &Link::Receives);
+}
+
+void PeerFetches::Abort() {
+  for (auto& [broker, peer] : peers_) {
+    for (const auto& link : std::exchange(peer.links, {})) {
+      link->idle() || link->closed() ? link->Close()
+                                     : link->Fail(absl::UnavailableError("the response is no longer needed"));
+    }
+  }
+}
+
+std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker, bool pipelined) {
   const std::optional<Address> address = address_of_(broker);
   if (!address.has_value()) return nullptr;
   std::vector<std::shared_ptr<Link>>& links = peers_[broker].links;
@@ -61,11 +76,15 @@ std::shared_ptr<Link> PeerFetches::LinkTo(BrokerId broker) {
     if (link->idle() && link->address() != *address) link->Close();
     return link->closed();
   });
-  const auto idle = std::find_if(links.begin(), links.end(), [&](const auto& link) { return link->idle(); });
-  if (idle != links.end()) return *idle;
+  const auto pipeline = pipelined ? std::ranges::find_if(links, &Link::pipelines) : links.end();
+  if (pipeline != links.end()) return *pipeline;
+  for (const auto& link : links) {
+    // A failure tells the caller that the broker may have restarted. An older connection that stands rules that out.
+    if (link != links.front() && link->Neglected() && links.front()->Established()) link->Close();
+    if (link->idle()) return link;
+  }
   auto observer = [this, broker, at = *address](const absl::Status& status) { LogChange(broker, at, status); };
-  const Link::Parts parts{loop_,         &resolver_,   &security_,    handshaker_.get(),
-                          runner_.get(), &io_threads_, large_answers_};
+  const Link::Parts parts{loop_, &resolver_, &security_, handshaker_.get(), runner_.get(), &io_threads_, limits_};
   return links.emplace_back(std::make_shared<Link>(parts, *address, std::move(observer)));
 }
 

@@ -52,10 +52,20 @@ class PeerFetches final : public protocol::PeerClient {
                 absl::AnyInvocable<void(const Frame&)> done) override;
   // The callback of a link. `buffer` holds the frame, and is null with an error.
   using Take = absl::AnyInvocable<void(const Frame& frame, ReceiveBuffer* buffer)>;
-  void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done);
-  // The brokers are those of another cluster, which the log calls `label`. Only two at a time may send a response above
-  // Link::kWholeAnswerBytesMax. REQUIRES: nothing was asked yet.
-  void SetForeign(std::string label);
+  // Requests that are `pipelined` share a connection, and wait for no others.
+  void Ask(BrokerId broker, Encode encode, absl::Duration timeout, Take done, bool pipelined = false);
+  // Whether a large response of the broker has begun to arrive.
+  bool Receives(BrokerId broker) const;
+  // Fails the requests that are out.
+  void Abort();
+
+  // Bounds the responses of another cluster (C9). Each pointer has one more owner for each that is being received.
+  struct Limits {
+    std::shared_ptr<void> large_answers = std::make_shared<char>();  // above Link::kWholeAnswerBytesMax
+    std::shared_ptr<void> slow_answers = std::make_shared<char>();   // that have outlasted their timeout
+  };
+  // The brokers are those of another cluster, which the log calls `label`. REQUIRES: nothing was asked yet.
+  void SetForeign(std::string label, std::shared_ptr<Limits> limits);
   // The destructor would wait for it, and a KDC that is down can take long.
   bool LoginRuns() const { return runner_ != nullptr && runner_->Busy(); }
 
@@ -68,8 +78,8 @@ class PeerFetches final : public protocol::PeerClient {
 
   // Logs the outcome of a connection if it changes what is known about the broker.
   void LogChange(BrokerId broker, const Address& address, const absl::Status& status);
-  // An idle connection to the broker, perhaps a new one. Null: it is not registered.
-  std::shared_ptr<Link> LinkTo(BrokerId broker);
+  // A connection to the broker that takes the request, perhaps a new one. Null: it is not registered.
+  std::shared_ptr<Link> LinkTo(BrokerId broker, bool pipelined);
 
   process::Loop* const loop_;
   const std::function<std::optional<Address>(BrokerId)> address_of_;
@@ -80,7 +90,7 @@ class PeerFetches final : public protocol::PeerClient {
   net::IoThreads io_threads_;
   std::map<BrokerId, Peer> peers_;
   std::string label_;
-  std::shared_ptr<void> large_answers_;  // see Link::Parts
+  std::shared_ptr<Limits> limits_;  // null: none
 };
 
 }  // namespace synod::broker::peers

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/protocol/peer_client.h"
@@ -26,6 +27,11 @@ class SourceNetwork {
   // As PeerClient::Exchange, with the link's credentials. A bootstrap server has a negative id.
   virtual void Exchange(const std::string& link, BrokerId broker, const Address& address, PeerClient::Encode encode,
                         absl::Duration timeout, Take done) = 0;
+  // The same for one of many small requests, which share a connection and its round trips.
+  virtual void Pipeline(const std::string& link, BrokerId broker, const Address& address, PeerClient::Encode encode,
+                        absl::Duration timeout, Take done) {
+    Exchange(link, broker, address, encode, timeout, std::move(done));
+  }
   // Whether a large response of that broker has begun to arrive.
   virtual bool Receives(const std::string& /*link*/, BrokerId /*broker*/) const { return false; }
 };

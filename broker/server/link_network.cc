@@ -1,5 +1,6 @@
 #include "broker/server/link_network.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "absl/strings/numbers.h"
@@ -50,6 +51,9 @@ LinkNetwork::Client* LinkNetwork::ClientOf(const std::string& link) {
   std::unique_ptr<Client>& client = clients_[link];
   if (client == nullptr) {
     client = std::make_unique<Client>();
+    client->link = link;
+    const auto former = std::ranges::find(retired_, link, &Client::link);
+    client->limits = former != retired_.end() ? (*former)->limits : std::make_shared<peers::PeerFetches::Limits>();
     client->modified = ModifiedOrNever(PathOf(link));
     client->bootstrap = Load(link, client.get());
     client->failed = !client->bootstrap.ok();
@@ -68,12 +72,20 @@ absl::StatusOr<std::vector<LinkNetwork::Address>> LinkNetwork::Load(const std::s
   client->connections = std::make_unique<peers::PeerFetches>(
       loop_, [client](BrokerId) { return std::optional(client->next); }, process::SystemLookUp,
       peers::PeerSecurity{security->tls, security->mechanism, security->mechanism_name}, threads_);
-  client->connections->SetForeign("the source of link " + link);
+  client->connections->SetForeign("the source of link " + link, client->limits);
   return addresses;
 }
 
-void LinkNetwork::Exchange(const std::string& link, BrokerId broker, const Address& address,
-                           protocol::PeerClient::Encode encode, absl::Duration timeout, Take done) {
+bool LinkNetwork::Receives(const std::string& link, BrokerId broker) const {
+  const auto receives = [&](const std::unique_ptr<Client>& client) {
+    return client->link == link && client->requests > 0 && client->connections->Receives(broker);
+  };
+  const auto current = clients_.find(link);
+  return (current != clients_.end() && receives(current->second)) || std::ranges::any_of(retired_, receives);
+}
+
+void LinkNetwork::Ask(const std::string& link, BrokerId broker, const Address& address,
+                      protocol::PeerClient::Encode encode, absl::Duration timeout, bool pipelined, Take done) {
   Client* const client = ClientOf(link);
   absl::Status refusal = client->bootstrap.status();
   if (client->brokers.size() == kBrokersOfOneClientMax && !client->brokers.contains(broker))
@@ -90,10 +102,15 @@ void LinkNetwork::Exchange(const std::string& link, BrokerId broker, const Addre
         --client->requests;
         client->failed |= !frame.ok();
         done(frame, buffer);
-      });
+      },
+      pipelined);
 }
 
 void LinkNetwork::Sweep() {
+  // A response can take very long, and must not outlast its link. A callback may retire another client.
+  for (size_t i = 0; i < retired_.size(); ++i) {  // NOLINT(modernize-loop-convert)
+    if (retired_[i]->requests > 0 && !clients_.contains(retired_[i]->link)) retired_[i]->connections->Abort();
+  }
   std::erase_if(retired_, [](const auto& client) {
     return client->requests == 0 && (client->connections == nullptr || !client->connections->LoginRuns());
   });

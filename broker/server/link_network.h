@@ -24,10 +24,19 @@ class LinkNetwork final : public protocol::SourceNetwork {
 
   absl::StatusOr<std::vector<Address>> Bootstrap(const std::string& link) override;
   void Exchange(const std::string& link, BrokerId broker, const Address& address, protocol::PeerClient::Encode encode,
-                absl::Duration timeout, Take done) override;
+                absl::Duration timeout, Take done) override {
+    Ask(link, broker, address, encode, timeout, /*pipelined=*/false, std::move(done));
+  }
+  void Pipeline(const std::string& link, BrokerId broker, const Address& address, protocol::PeerClient::Encode encode,
+                absl::Duration timeout, Take done) override {
+    Ask(link, broker, address, encode, timeout, /*pipelined=*/true, std::move(done));
+  }
+  bool Receives(const std::string& link, BrokerId broker) const override;
 
  private:
   struct Client {
+    std::string link;
+    std::shared_ptr<peers::PeerFetches::Limits> limits;  // shared with the link's retired clients
     std::filesystem::file_time_type modified;
     absl::StatusOr<std::vector<Address>> bootstrap;
     peers::PeerFetches::Address next;                 // of the request that is being sent
@@ -38,6 +47,8 @@ class LinkNetwork final : public protocol::SourceNetwork {
   };
 
   std::string PathOf(const std::string& link) const { return directory_ + "/" + link + ".properties"; }
+  void Ask(const std::string& link, BrokerId broker, const Address& address, protocol::PeerClient::Encode encode,
+           absl::Duration timeout, bool pipelined, Take done);
   Client* ClientOf(const std::string& link);
   absl::StatusOr<std::vector<Address>> Load(const std::string& link, Client* client);
   void Sweep();

@@ -7,7 +7,9 @@
 #include <asio/ip/tcp.hpp>
 #include <asio/read.hpp>
 #include <asio/write.hpp>
+#include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -114,7 +116,7 @@ class PeerFetchesTest : public ::testing::Test {
 };
 
 TEST_F(PeerFetchesTest, C9AnotherClusterSendsTwoLargeResponsesAtATime) {
-  fetches_.SetForeign("the source");
+  fetches_.SetForeign("the source", std::make_shared<PeerFetches::Limits>());
   std::vector<std::shared_ptr<Result>> results;
   const auto failed = [&] { return std::ranges::count_if(results, [](const auto& result) { return result->done; }); };
   for (size_t i = 0; i < 3; ++i) {
@@ -208,6 +210,118 @@ TEST_F(PeerFetchesTest, SilenceEndsAtTheTimeout) {
   auto result = Fetch(2, absl::Milliseconds(50));
   RunUntil([&] { return result->done; });
   EXPECT_TRUE(absl::IsDeadlineExceeded(result->status)) << result->status;
+}
+
+// The sender adds a piece whenever the receiver's loop has waited in vain, so time passes only while bytes arrive.
+class SlowPeerTest : public PeerFetchesTest {
+ protected:
+  static constexpr absl::Duration kTimeout = absl::Milliseconds(500);
+
+  // Writes the response to the first request of each connection in pieces, until `done`.
+  template <typename Condition>
+  void Trickle(const std::string& records, size_t piece_bytes, Condition done) {
+    std::string frame;
+    protocol::AppendResponse(Response(records), protocol::kReplicaFetchVersion, 1, &frame);
+    for (size_t at = 0; !done() && at < frame.size(); at += piece_bytes) {
+      asio::error_code ignored;
+      for (const auto& visit : door_.visits)
+        asio::write(visit->socket, asio::buffer(std::string_view(frame).substr(at, piece_bytes)), ignored);
+      loop_.context().run_for(absl::ToChronoNanoseconds(kTimeout / 20));
+    }
+    RunUntil(done);
+  }
+};
+
+TEST_F(SlowPeerTest, AResponseThatKeepsArrivingOutlastsTheTimeout) {
+  for (const size_t threads : {0, 1}) {
+    PeerFetches fetches(
+        &loop_,
+        [this](BrokerId) {
+          return PeerFetches::Address{"127.0.0.1", door_.port()};
+        },
+        process::SystemLookUp, {}, threads);
+    door_.visits.clear();
+    std::optional<absl::Status> status;
+    fetches.Fetch(BrokerId(2), {}, kTimeout, [&](protocol::PeerClient::Answer answer) { status = answer.status(); });
+    RunUntil([&] { return Asked(0); });
+    EXPECT_FALSE(fetches.Receives(BrokerId(2)));
+    bool received = false;
+    Trickle(std::string(50 << 13, 'x'), 8 << 10, [&] {
+      received |= fetches.Receives(BrokerId(2));
+      return status.has_value();
+    });
+    EXPECT_EQ(status, absl::OkStatus()) << threads;
+    EXPECT_TRUE(received);
+  }
+}
+
+TEST_F(SlowPeerTest, C9ATrickleCountsAsSilence) {
+  const auto result = Fetch(2, kTimeout);
+  RunUntil([&] { return Asked(0); });
+  Trickle(std::string(1000, 'x'), 10, [&] { return result->done; });
+  EXPECT_TRUE(absl::IsDeadlineExceeded(result->status)) << result->status;
+}
+
+TEST_F(SlowPeerTest, C9AnotherClusterHoldsABoundedNumberOfSlowResponses) {
+  fetches_.SetForeign("the source", std::make_shared<PeerFetches::Limits>());
+  std::vector<std::shared_ptr<Result>> results(33);
+  for (auto& result : results) result = Fetch(2, kTimeout);
+  RunUntil([&] { return door_.visits.size() == results.size(); });
+  const auto ended = [&] { return std::ranges::count_if(results, [](const auto& result) { return result->done; }); };
+  Trickle(std::string(1 << 20, 'x'), 8 << 10, [&] { return ended() > 0; });
+  EXPECT_EQ(ended(), 1);
+  fetches_.Abort();
+  EXPECT_EQ(ended(), 33);
+}
+
+TEST_F(SlowPeerTest, AnIdleConnectionThatThePeerHasClosedIsReplacedWhileAnOlderOneStands) {
+  const auto waiting = Fetch(), first = Fetch();
+  RunUntil([&] { return Asked(0) && Asked(1); });
+  door_.Answer(door_.visits[1], Response("first"));
+  RunUntil([&] { return waiting->done || first->done; });
+  ASSERT_TRUE(first->done);
+  door_.visits[1]->socket.close();
+  loop_.context().run_for(std::chrono::milliseconds(1100));
+  const auto second = Fetch();
+  RunUntil([&] { return Asked(2) || second->done; });
+  EXPECT_FALSE(second->done) << second->status;
+}
+
+TEST_F(PeerFetchesTest, PipelinedRequestsShareAConnectionAndARoundTrip) {
+  for (const size_t threads : {0, 1}) {
+    PeerFetches fetches(
+        &loop_,
+        [this](BrokerId) {
+          return PeerFetches::Address{"127.0.0.1", door_.port()};
+        },
+        process::SystemLookUp, {}, threads);
+    door_.visits.clear();
+    std::vector<int32_t> answered;  // -1: it failed
+    const auto encode = [](int32_t id, std::string* frame) {
+      protocol::AppendRequest(protocol::FetchRequest(), protocol::kReplicaFetchVersion, id, "", frame);
+    };
+    for (int i = 0; i < 6; ++i) {
+      const auto take = [&](const protocol::PeerClient::Frame& frame, ReceiveBuffer*) {
+        answered.push_back(frame.ok() ? protocol::CorrelationIdOf(*frame).value_or(0) : -1);
+      };
+      fetches.Ask(BrokerId(2), encode, absl::Seconds(30), take, /*pipelined=*/true);
+    }
+    RunUntil([&] { return Asked(0); });
+    door_.Answer(door_.visits[0], Response(""));
+    RunUntil([&] { return Asked(0); });
+    std::string request, responses;
+    encode(0, &request);
+    EXPECT_EQ(door_.visits[0]->socket.available(), 4 * request.size()) << "behind the second";
+    for (const int32_t id : {2, 3, 4})
+      protocol::AppendResponse(Response(std::string(id == 3 ? 70'000 : 1, 'x')), protocol::kReplicaFetchVersion, id,
+                               &responses);
+    asio::write(door_.visits[0]->socket, asio::buffer(responses));
+    RunUntil([&] { return answered.size() == 4; });
+    door_.visits[0]->socket.close();
+    RunUntil([&] { return answered.size() == 6; });
+    EXPECT_EQ(answered, (std::vector<int32_t>{1, 2, 3, 4, -1, -1}));
+    EXPECT_EQ(door_.visits.size(), 1u);
+  }
 }
 
 TEST_F(PeerFetchesTest, AnswerToAnotherRequestIsRefused) {
