@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/losses.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::links {
@@ -11,6 +12,9 @@ namespace {
 constexpr absl::Duration kIdleAfter = absl::Seconds(2);
 // Elections and restarts on either side are no faults.
 constexpr absl::Duration kPassingTrouble = absl::Seconds(10);
+constexpr absl::Duration kLossReportWait = absl::Seconds(1);
+// Most logs have a record sooner, and then nothing has to be stored.
+constexpr absl::Duration kLongEmpty = absl::Minutes(1);
 
 LocalLog LocalLogOf(const replication::Partition& partition) {
   const log::PartitionLog& log = *partition.log();
@@ -99,6 +103,11 @@ void CopiedPartition::Fail(cluster::LinkFault fault) {
   fault_ = std::move(fault);
 }
 
+void CopiedPartition::Pause() {
+  Fail(fault_.reason == cluster::kLinkUnreachable ? cluster::LinkFault() : fault_);
+  worked_at_ = context_.clock->Monotonic();
+}
+
 bool CopiedPartition::WantsMetadata(absl::Duration now) const { return !routed_ && now - worked_at_ < kPassingTrouble; }
 
 // ---- requests ----
@@ -109,7 +118,7 @@ bool CopiedPartition::Ready() const {
 }
 
 void CopiedPartition::IdleIfQuiet(absl::Duration now) {
-  if (idle_ || now - served_at_ < kIdleAfter || !Ready()) return;
+  if (idle_ || !fetched_ || now - served_at_ < kIdleAfter || !Ready()) return;
   idle_ = cursor_.verified() && cursor_.step() == Cursor::Step::kFetch && cursor_.Lag(local(), 0).records == 0;
 }
 
@@ -129,16 +138,57 @@ void CopiedPartition::Take(const protocol::OffsetForLeaderEpochResponse::Topics:
 void CopiedPartition::Take(const protocol::ListOffsetsResponse::Topics::Partitions& answer) {
   if (answer.error_code != 0) return Fail(FaultOf("ListOffsets", answer.error_code));
   const LocalLog before = local();
-  if (cluster::LinkFault fault = cursor_.OnStart(before, answer.offset); !fault.reason.empty())
-    return Fail(std::move(fault));
-  replica()->FollowSourceStart(answer.offset);
+  const bool misses = before.end < answer.offset && Misses(before);
+  Cursor next = cursor_;
+  cluster::LinkFault fault = next.OnStart(before, answer.offset);
+  // Starting over destroys the evidence. Until the loss is durable, the cursor stays, and so it asks again.
+  if (fault.reason.empty() && misses && !ReportMissed(before.end, answer.offset)) {
+    if (context_.clock->Monotonic() - missed_at_ > kLossReportWait)
+      Fail({cluster::kLinkBlocked, "no log directory can record the offsets that the source has deleted"});
+    return;
+  }
+  cursor_ = next;
+  if (!fault.reason.empty()) return Fail(std::move(fault));
+  const int64_t start = misses ? missed_end_ : answer.offset;
+  replica()->FollowSourceStart(start);
   if (replica() == nullptr) return;
   cursor_.OnLogChanged(local(), {});
-  if (local().end < answer.offset) return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
-  if (before.end > 0 && before.end < answer.offset) {
+  if (local().end < start) return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
+  if (misses) {
     context_.events->Add({name_.ToString(), "the link's source deleted records before they were copied",
-                          absl::StrCat("offsets ", before.end, " to ", answer.offset - 1), /*warning=*/true});
+                          absl::StrCat("offsets ", before.end, " to ", start - 1), /*warning=*/true});
   }
+}
+
+bool CopiedPartition::Misses(const LocalLog& log) const {
+  const cluster::LinkedTopic* const topic = context_.image->links().Following(topic_id_);
+  if (topic == nullptr || log.start < log.end) return true;
+  // An empty log begins where the source does: in a first copy, after a rewind, or when it was attached.
+  const cluster::LinkedPartition permit = topic->partition(name_.partition);
+  if (permit.rewind_offset >= 0 || (permit.restart_epoch != kNoEpoch && log.end == 0)) return false;
+  if (topic->since_ms == 0 && cursor_.state().unconfirmed) return false;
+  return log.end > 0 || cursor_.state().current_ms > topic->since_ms;
+}
+
+bool CopiedPartition::FollowsFromZero(const cluster::LinkedTopic& topic) const {
+  return replica() != nullptr && replica()->log()->end_offset() == 0 && cursor_.state().current_ms > topic.since_ms &&
+         (!routed_ || context_.clock->Monotonic() - began_at_ > kLongEmpty);
+}
+
+bool CopiedPartition::ReportMissed(int64_t from, int64_t source_start) {
+  // The source's start can move on while the report is written. That is another loss.
+  if (missed_end_ <= from || missed_end_ > source_start) {
+    missed_end_ = source_start;
+    missed_at_ = context_.clock->Monotonic();
+  }
+  const std::string event = absl::StrCat(topic_id_.ToString(), "/", name_.partition, "/", from, "/", missed_end_);
+  return replica()->directory()->losses()->Report(
+      {.id = cluster::LossId(cluster::kNotCopiedLoss, event),
+       .kind = cluster::kNotCopiedLoss,
+       .reason =
+           absl::StrCat("the source of link ", context_.name,
+                        " deleted these records before they were copied; raise its retention, or the link's throttle"),
+       .ranges = {{name_, from, missed_end_}}});
 }
 
 void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer,
@@ -152,9 +202,14 @@ void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions&
   std::string_view records = answer.records.value_or("");
   const size_t fetched = records.size();
   const bool was_verified = cursor_.verified();
+  cursor_.OnTombstonesFrom(answer.tombstones_from);
   cluster::LinkFault fault =
       cursor_.OnRecords(before, answer.high_watermark, asked_ms, context_.clock->WallMillis(), &records);
   idle_ &= answer.high_watermark <= before.end;
+  if (fault.reason.empty() || !records.empty()) {
+    if (!replica()->NoteCompaction(records, answer.compacted_offset, answer.high_watermark))
+      return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
+  }
   if (!records.empty()) {
     // A log of many markers is appended in small parts, so it is fetched in those.
     const size_t next = records.size() < fetched / 2 ? records.size() : fetch_bytes_;
@@ -165,6 +220,7 @@ void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions&
   }
   if (!fault.reason.empty()) return Fail(std::move(fault));
   if (!cursor_.verified() || replica() == nullptr) return;
+  fetched_ = true;
   if (answer.log_start_offset <= before.end) replica()->FollowSourceStart(answer.log_start_offset);
   // An answer with nothing but the last batch does not show that the next one can be copied.
   const bool no_progress = records.empty() && answer.high_watermark > before.end;
@@ -188,25 +244,28 @@ void CopiedPartition::Append(std::string_view records, ReceiveBuffer* buffer, cl
               std::string(status.message())};
 }
 
-void CopiedPartition::AddTo(cluster::LinkReport* report) {
+void CopiedPartition::AddTo(cluster::LinkReport* report, bool receiving) {
   if (replica() == nullptr) return;
   const absl::Duration now = context_.clock->Monotonic();
   cluster::LinkLag lag = cursor_.Lag(local(), context_.clock->WallMillis());
   // A new leader knows only a much earlier time.
   lag.seconds = std::min(lag.seconds, absl::ToInt64Seconds(now - began_at_));
+  if (context_.link().paused) lag.seconds = std::max<int64_t>(lag.seconds, 1);
   ++report->partitions;
-  lag.at_least = !routed_ || !cursor_.verified();
+  lag.at_least = !routed_ || !cursor_.verified() || !fetched_;
   report->AddLag(name_, lag);
   cluster::LinkFault fault = fault_;
   if (cursor_.state().stale) {
     fault = {cluster::kLinkStale,
-             "the source may have removed tombstones that were not copied; raise its "
-             "delete.retention.ms, and delete the topic here to copy it again"};
+             "the source may have removed tombstones that were not copied; `synod link rewind` copies the partition "
+             "again, and a higher delete.retention.ms there prevents this"};
   } else if (fault.reason.empty() && !Ready()) {
     fault = {cluster::kLinkBlocked, "the copied records are not replicated; see `synod health`"};
   }
   const bool may_pass = fault.reason == cluster::kLinkUnreachable || fault.reason == cluster::kLinkBlocked;
   if (may_pass && now - worked_at_ < kPassingTrouble) fault.reason.clear();
+  // The fault is that of an earlier request.
+  if (receiving && fault.reason == cluster::kLinkUnreachable) fault.reason.clear();
   const bool changed = std::exchange(logged_reason_, fault.reason) != fault.reason;
   if (fault.reason.empty()) return;
   fault.topic = name_.topic;

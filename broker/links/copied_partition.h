@@ -35,6 +35,8 @@ class CopiedPartition {
   void Route(const SourceTopic* topic);
   // It asks nothing until the next Route.
   void Fail(cluster::LinkFault fault);
+  // The same without a fault, for as long as the link is paused.
+  void Pause();
   // kNoBroker: it waits for metadata.
   BrokerId source_broker() const { return routed_ ? leader_.broker : kNoBroker; }
   LeaderEpoch source_epoch() const { return leader_.epoch; }
@@ -53,7 +55,7 @@ class CopiedPartition {
   absl::Duration served_at() const { return served_at_; }
   // Only the answer to the latest request counts.
   uint64_t BeginRequest() { return ++request_; }
-  bool Awaits(uint64_t request) const { return request == request_ && replica() != nullptr; }
+  bool Awaits(uint64_t request) const { return request == request_ && replica() != nullptr && !context_.link().paused; }
   // These REQUIRE Ready() or Awaits().
   protocol::FetchRequest::Topics::Partitions NextFetch() const;
   void Take(const protocol::OffsetForLeaderEpochResponse::Topics::Partitions& answer);
@@ -61,13 +63,21 @@ class CopiedPartition {
   void Take(const protocol::FetchResponse::Responses::Partitions& answer, ReceiveBuffer* buffer, int64_t asked_ms,
             size_t response_bytes);
 
-  void AddTo(cluster::LinkReport* report);
+  // Its log is empty and has followed the source from offset 0, and the next leader may need to know that.
+  bool FollowsFromZero(const cluster::LinkedTopic& topic) const;
+
+  // `receiving`: a large response of its source broker is arriving.
+  void AddTo(cluster::LinkReport* report, bool receiving);
   void CheckInvariants() const;
 
  private:
   static constexpr int32_t kFetchBytes = 2 << 20;
 
   LocalLog local() const;
+  // Whether offsets between this log's end and a later start of the source are lost to the copy.
+  bool Misses(const LocalLog& log) const;
+  // True once the report is durable. The log may then skip to `missed_end_`.
+  bool ReportMissed(int64_t from, int64_t source_start);
   void Append(std::string_view records, ReceiveBuffer* buffer, cluster::LinkFault* fault);
 
   const LinkContext& context_;
@@ -82,6 +92,9 @@ class CopiedPartition {
   bool routed_ = false;
   bool idle_ = false;
   bool starved_ = false;
+  bool fetched_ = false;    // at least once, so it knows the source's end
+  int64_t missed_end_ = 0;  // of the last offsets that it reported as lost
+  absl::Duration missed_at_;
   uint64_t request_ = 0;
   int64_t fetch_after_;  // the high watermark that the next fetch waits for
   int32_t fetch_bytes_ = kFetchBytes;

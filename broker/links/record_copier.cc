@@ -1,6 +1,7 @@
 #include "broker/links/record_copier.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -26,20 +27,29 @@ void RecordCopier::Tick() {
   const absl::Duration now = context_.clock->Monotonic();
   const bool scans = ++ticks_ % kTicksPerScan == 0;
   if (std::exchange(changed_, false) || scans) FindPartitions();
-  const bool troubled =
-      std::ranges::any_of(partitions_, [now](const auto& entry) { return entry.second->WantsMetadata(now); });
+  const bool paused = context_.link().paused;
+  if (paused) {
+    for (const auto& [name, partition] : partitions_) partition->Pause();
+    fetchers_.clear();
+  }
+  const bool troubled = !paused && std::ranges::any_of(partitions_, [now](const auto& entry) {
+    return entry.second->WantsMetadata(now);
+  });
   if (!storing_ && (troubled || scans)) StoreStates();
-  if (!reading_ && !partitions_.empty() && (troubled || now >= metadata_due_)) ReadMetadata();
+  if (!paused && !reading_ && !partitions_.empty() && (troubled || now >= metadata_due_)) ReadMetadata();
   context_.executor->PostAfter(kCopierTick, scope_.Bind([this] { Tick(); }));
 }
 
 void RecordCopier::FindPartitions() {
-  if (std::erase_if(partitions_, [](const auto& entry) { return entry.second->replica() == nullptr; }) > 0)
+  const auto excluded = [this](const TopicPartition& name) { return context_.selection.ExcludesTopic(name.topic); };
+  if (std::erase_if(partitions_,
+                    [&](const auto& entry) { return excluded(entry.first) || entry.second->replica() == nullptr; }) > 0)
     AssignFetchers();
-  replicas_.ForEach([this](const replication::Partition* partition) {
+  replicas_.ForEach([&](const replication::Partition* partition) {
     if (!partition->linked() || partitions_.contains(partition->name())) return;
     const cluster::LinkedTopic* const topic = context_.image->links().Following(partition->topic_id());
     if (topic == nullptr || topic->link != context_.name || partition->epoch() < topic->epoch_floor) return;
+    if (excluded(partition->name())) return;
     if (auto copied = CopiedPartition::Open(&context_, &replicas_, *partition, *topic)) {
       partitions_[partition->name()] = std::move(copied);
     } else {
@@ -56,6 +66,7 @@ void RecordCopier::ReadMetadata() {
   reading_ = true;
   context_.source->ReadTopics(names, scope_.Bind([this, names](const absl::StatusOr<SourceTopics>& topics) {
     reading_ = false;
+    if (context_.link().paused) return;
     metadata_due_ = context_.clock->Monotonic() + context_.options->link_sync_interval;
     for (const auto& [name, partition] : partitions_) {
       if (topics.ok()) {
@@ -97,6 +108,7 @@ void RecordCopier::StoreStates() {
     const int64_t step_ms = std::max(settings.delete_retention_ms / 32, kStoredTimeStepMsMin);
     if (settings.compact && own.current_ms - std::max(stored.current_ms, topic->since_ms) > step_ms)
       wanted.current_ms = own.current_ms;
+    if (stored.current_ms <= topic->since_ms && partition->FollowsFromZero(*topic)) wanted.current_ms = own.current_ms;
     if (wanted != stored)
       changed.try_emplace(partition->topic_id(), *topic).first->second.partitions[name.partition] = wanted;
   }
@@ -114,7 +126,12 @@ void RecordCopier::StoreStates() {
 }
 
 void RecordCopier::AddTo(cluster::LinkReport* report) {
-  for (const auto& [name, partition] : partitions_) partition->AddTo(report);
+  std::set<BrokerId> receiving;
+  for (const auto& [broker, fetcher] : fetchers_) {
+    if (context_.source->Receives(broker)) receiving.insert(broker);
+  }
+  for (const auto& [name, partition] : partitions_)
+    partition->AddTo(report, receiving.contains(partition->source_broker()));
 }
 
 void RecordCopier::CheckInvariants() const {

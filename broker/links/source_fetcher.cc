@@ -14,7 +14,20 @@ namespace {
 constexpr absl::Duration kBusyInterval = absl::Milliseconds(5), kBusyWait = absl::Milliseconds(100);
 constexpr absl::Duration kIdleInterval = absl::Milliseconds(100), kIdleWait = absl::Seconds(2);
 constexpr int64_t kLinkResponseBytes = 4'000'000;  // within ReceiveBuffer::kMaxBufferBytes
+constexpr int64_t kLinkResponseBytesMin = 64 << 10;
+// Long enough to hide the round trip. A broken connection loses so much, and other partitions wait so long.
+constexpr absl::Duration kLinkResponseTime = absl::Seconds(5);
 constexpr int32_t kSourceThrottleMsMax = 60'000;
+
+// Kafka fills a response to its limit, with the beginning of a batch.
+size_t BytesOfCutBatch(std::string_view records) {
+  while (records.size() >= kBatchHeaderBytes) {
+    const size_t size = BatchHeader::Decode(records).size_bytes();
+    if (size < kBatchHeaderBytes || size > records.size()) break;
+    records.remove_prefix(size);
+  }
+  return records.size();
+}
 
 }  // namespace
 
@@ -36,11 +49,15 @@ CopiedPartition* SourceFetcher::Turn::Answered(const std::string& topic, int32_t
 }
 
 void SourceFetcher::Schedule(bool idle, absl::Duration delay) {
-  context_.executor->PostAfter(delay, scope_.Bind([this, idle] { Begin(idle); }));
+  context_.executor->PostAfter(delay, scope_.Bind([this, idle, timer = idle ? 0 : ++busy_timer_] {
+    if (idle || timer == busy_timer_) Begin(idle);
+  }));
 }
 
 void SourceFetcher::Begin(bool idle) {
   const absl::Duration now = context_.clock->Monotonic();
+  resting_ &= idle;
+  if (context_.link().paused) return Schedule(idle, kIdleInterval);
   if (const auto rate = static_cast<double>(context_.link().throttle); rate > 0) {
     const absl::Duration delay = throttle_.Delay("", rate, 0, now);
     // The fetchers wake together, and each gets its turn. A changed rate takes effect soon.
@@ -48,8 +65,10 @@ void SourceFetcher::Begin(bool idle) {
   }
   std::array<Partitions, 3> by_step;
   bool replicating = false;
+  // The idle request replaces the busy one, whose response may be on its way with the partition's records.
+  const bool may_idle = idle ? !context_.source->Receives(broker_) : slow_;
   for (const auto& partition : partitions_) {
-    if (idle) partition->IdleIfQuiet(now);
+    if (may_idle) partition->IdleIfQuiet(now);
     if (partition->idle() != idle || partition->source_broker() != broker_) continue;
     if (partition->Ready()) {
       by_step[static_cast<size_t>(partition->cursor().step())].push_back(partition);
@@ -70,6 +89,7 @@ void SourceFetcher::Begin(bool idle) {
     const bool starved = std::ranges::any_of(by_step[step], &CopiedPartition::starved);
     return Fetch(std::move(turn), idle || starved ? kIdleWait : busy_wait);
   }
+  resting_ |= !idle;
   Schedule(idle, idle ? kIdleWait : busy_wait);
 }
 
@@ -117,10 +137,11 @@ void SourceFetcher::FindStarts(Turn turn) {
 void SourceFetcher::Fetch(Turn turn, absl::Duration wait) {
   constexpr int16_t kLastByName = 12, kFirstById = 13;
   const int64_t rate = context_.link().throttle;
-  protocol::FetchRequest request{
-      .max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(wait)),
-      .min_bytes = 1,
-      .max_bytes = static_cast<int32_t>(rate > 0 ? std::min(rate / 4 + 1, kLinkResponseBytes) : kLinkResponseBytes)};
+  const int64_t bytes = single_batches_ ? 1 : line_bytes_;
+  protocol::FetchRequest request{.max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(wait)),
+                                 .min_bytes = 1,
+                                 .max_bytes = static_cast<int32_t>(rate > 0 ? std::min(rate / 4 + 1, bytes) : bytes)};
+  request.for_link = true;
   std::vector<const CopiedPartition*> order;
   order.reserve(turn.asked.size());
   for (const Asked& one : turn.asked) order.push_back(one.partition.get());
@@ -148,10 +169,16 @@ void SourceFetcher::TakeFetch(const Turn& turn, const protocol::FetchResponse& r
   if (response.error_code != 0) return End(turn, absl::UnavailableError(FaultOf("Fetch", response.error_code).detail));
   std::map<TopicId, const std::string*> names;
   for (const Asked& one : turn.asked) names.try_emplace(one.partition->source_id(), &one.partition->name().topic);
-  size_t bytes = 0;
+  size_t bytes = 0, cut = 0;
   for (const auto& topic : response.responses) {
-    for (const auto& answer : topic.partitions) bytes += answer.records.value_or("").size();
+    for (const auto& answer : topic.partitions) {
+      bytes += answer.records.value_or("").size();
+      if (line_bytes_ < kLinkResponseBytes) cut += BytesOfCutBatch(answer.records.value_or(""));
+    }
   }
+  const absl::Duration took = context_.clock->Monotonic() - turn.began_at;
+  if (!turn.idle) slow_ = took > kLinkResponseTime / 2;
+  if (!turn.idle || bytes > 0) FitToLine(took, bytes, cut);
   for (const auto& topic : response.responses) {
     const bool by_id = !topic.topic_id.empty() && names.contains(topic.topic_id);
     const std::string& name = by_id ? *names.at(topic.topic_id) : topic.topic;
@@ -165,12 +192,31 @@ void SourceFetcher::TakeFetch(const Turn& turn, const protocol::FetchResponse& r
   End(turn, absl::OkStatus(), response.throttle_time_ms);
 }
 
+void SourceFetcher::FitToLine(absl::Duration took, size_t bytes, size_t cut) {
+  // A small response that came in time says nothing about the line.
+  if (bytes >= static_cast<size_t>(line_bytes_) / 2 || took > kLinkResponseTime) {
+    const double fitting =
+        static_cast<double>(bytes) * absl::FDivDuration(kLinkResponseTime, std::max(took, kBusyInterval));
+    line_bytes_ = std::clamp(static_cast<int64_t>(fitting), kLinkResponseBytesMin, kLinkResponseBytes);
+  }
+  // A cut batch is sent again. A round trip for each batch costs less if that wastes an eighth of the line.
+  single_batches_ =
+      line_bytes_ < kLinkResponseBytes && (single_batches_ ? bytes : cut) > static_cast<size_t>(line_bytes_) / 8;
+}
+
 void SourceFetcher::End(const Turn& turn, const absl::Status& status, int32_t throttle_ms) {
   for (const auto& [partition, request] : turn.asked) {
     // A response over the source's quota is empty.
     if (throttle_ms > 0 || !partition->Awaits(request)) continue;
     partition->Fail(
         FaultOf(status.ok() ? absl::DataLossError("the source's response leaves the partition out") : status));
+  }
+  const auto is_busy = [this](const Asked& one) {
+    return !one.partition->idle() && one.partition->source_broker() == broker_;
+  };
+  if (turn.idle && resting_ && throttle_ms <= 0 && std::ranges::any_of(turn.asked, is_busy)) {
+    resting_ = false;
+    Schedule(/*idle=*/false, absl::ZeroDuration());
   }
   const absl::Duration rest = turn.began_at + (turn.idle ? kIdleInterval : kBusyInterval) - context_.clock->Monotonic();
   Schedule(turn.idle, std::max(rest, absl::Milliseconds(std::clamp(throttle_ms, 0, kSourceThrottleMsMax))));

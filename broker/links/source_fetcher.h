@@ -46,6 +46,8 @@ class SourceFetcher {
   void FindStarts(Turn turn);
   void Fetch(Turn turn, absl::Duration wait);
   void TakeFetch(const Turn& turn, const protocol::FetchResponse& response, ReceiveBuffer* buffer, int64_t asked_ms);
+  // Sizes the next response so that it takes some seconds at most. `cut` of the `bytes` were incomplete batches.
+  void FitToLine(absl::Duration took, size_t bytes, size_t cut);
   // Fails the partitions that are still unanswered.
   void End(const Turn& turn, const absl::Status& status, int32_t throttle_ms = 0);
 
@@ -53,7 +55,12 @@ class SourceFetcher {
   const BrokerId broker_;
   TokenBuckets& throttle_;
   Partitions partitions_;
-  size_t last_step_ = 0;  // the kinds of request take turns
+  size_t last_step_ = 0;            // the kinds of request take turns
+  int64_t line_bytes_ = 256 << 10;  // for one response
+  bool single_batches_ = false;     // are so large for the line that each gets a request
+  bool slow_ = false;               // the last busy request took long
+  bool resting_ = false;            // the busy loop waits for a partition
+  uint64_t busy_timer_ = 0;         // counts its timers, of which the last one is valid
   TaskScope scope_;
 };
 
