@@ -69,11 +69,11 @@ void AclCopier::SetUncopied(std::vector<std::string> uncopied) {
 }
 
 void AclCopier::Run() {
-  if (!Copies() || context_.link().paused) return;
+  if (!Copies()) return;
   context_.source->ReadTopics(std::vector<std::string>(), Then([this](const absl::StatusOr<SourceTopics>& topics) {
                                 if (Failed(topics.status())) return;
                                 const BrokerId broker = context_.source->brokers().begin()->first;
-                                context_.source->Call(broker, protocol::ApiVersionsRequest{"synod", "1"}, {3, 3},
+                                context_.source->Call(broker, protocol::ApiVersionsRequest{"synod", "1"},
                                                       Then([this, broker](const auto& response, ReceiveBuffer*) {
                                                         if (Failed(response.status())) return;
                                                         if (response->error_code != 0)
@@ -105,7 +105,7 @@ void AclCopier::ReadAcls(BrokerId broker, cluster::AclHostRules rules) {
   };
   constexpr int8_t kAny = 1;
   const protocol::DescribeAclsRequest all{kAny, std::nullopt, kAny, std::nullopt, std::nullopt, kAny, kAny};
-  context_.source->Call(broker, all, {1, 3}, Then(take));
+  context_.source->Call(broker, all, Then(take));
 }
 
 void AclCopier::Apply(cluster::AclsByResource listed, cluster::AclHostRules rules) {

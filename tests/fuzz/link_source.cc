@@ -1,9 +1,12 @@
-// What a link makes of its source's bytes. The input is read as the records of a fetch, as a Metadata response, and
-// as each of the links' znodes.
+// What a link makes of its source's bytes. The input is read as the records of a fetch, as a Metadata response, as
+// an ACL, and as each of the links' znodes.
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_split.h"
+#include "broker/access/host_address.h"
+#include "broker/cluster/acl_copy.h"
 #include "broker/links/cursor/cursor.h"
 #include "broker/links/source.h"
 #include "coordinator/base/check.h"
@@ -73,6 +76,22 @@ void CheckSourceRecords(std::string_view input) {
   }
 }
 
+// The lines are a resource's name, a principal and a host. Only ACLs that Synod accepts are stored.
+void CheckSourceAcl(std::string_view input) {
+  namespace access = broker::access;
+  std::vector<std::string> lines = absl::StrSplit(std::string(input), absl::MaxSplits('\n', 2));
+  lines.resize(3);
+  const access::AclEntry deny{lines[1], lines[2], access::AclOperation::kRead, access::Permission::kDeny};
+  const broker::cluster::AclsByResource source = {
+      {{access::ResourceType::kGroup, access::PatternType::kLiteral, lines[0]}, {deny}}};
+  const broker::cluster::AclCopy copy = broker::cluster::PlanAclCopy(source, {.ranges = true}, true).value();
+  SYNOD_CHECK(!copy.acls.empty() && copy.uncopied.empty() == (copy.acls == source));
+  for (const auto& [resource, entries] : copy.acls) {
+    for (const access::AclEntry& entry : entries) SYNOD_CHECK(!access::ProblemOfAcl(resource, entry).has_value());
+  }
+  if (const auto range = access::AddressRange::Parse(deny.host)) SYNOD_CHECK(range->Contains(*range));
+}
+
 }  // namespace
 
 void RunLinkSource(const Target&, std::string_view input) {
@@ -80,6 +99,7 @@ void RunLinkSource(const Target&, std::string_view input) {
   const testing::ExactBytes bytes(input);
   CheckSourceRecords(bytes.view());
   CheckSourceMetadata(bytes.view());
+  CheckSourceAcl(bytes.view());
   if (const auto link = cluster::DecodeLink(input, 0); link.ok())
     SYNOD_CHECK(cluster::DecodeLink(EncodeLink(*link), 0).ok());
   if (const auto topic = cluster::DecodeLinkedTopic(input, 0); topic.ok())

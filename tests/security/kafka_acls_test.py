@@ -69,7 +69,7 @@ def test_limits_and_invalid_acls(site):
     admin, good = connect(broker, "admin"), creation("Deny alice Read Topic t")
     bad = [{"resource_name": name} for name in ("", "x" * 5000)] + [{"host": "", "permission_type": 3}] + [
         {"resource_type": 4}, {"resource_type": 1}, {"resource_pattern_type": 2}, {"operation": 1}, {"operation": 99},
-        {"permission_type": 0}, {"principal": "alice"}, {"host": "10.0.0.0/8"}, {"host": "example"},
+        {"permission_type": 0}, {"principal": "alice"}, {"host": "10.0.0.0/33"}, {"host": "example"},
         {"principal": "user:alice"}, {"resource_name": "t*"}, {"resource_name": "*", "resource_pattern_type": 4}]
     results = admin.ask("CreateAcls", creations=[*({**good, **change} for change in bad), good])["results"]
     equal([result["error_code"] for result in results], [INVALID_REQUEST] * len(bad) + [0])

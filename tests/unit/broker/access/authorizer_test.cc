@@ -99,6 +99,66 @@ TEST_F(AuthorizerTest, TheIndexFindsExactlyThePrefixesOfAName) {
   }
 }
 
+TEST_F(AuthorizerTest, RangesMatchOnlyWhenTheyAreSwitchedOn) {
+  Add("t", {"User:a", "10.0.0.0/8", kWrite, kAllow});
+  Add("t+", {"User:*", "10.1.0.0/16", kAll, kDeny});
+  EXPECT_EQ(Granted("t"), 0);
+  EXPECT_FALSE(WritesSome());
+  const uint64_t generation = table_.generation();
+  EXPECT_TRUE(table_.SetRangesMatch(true));
+  EXPECT_NE(table_.generation(), generation);
+  EXPECT_EQ(Granted("t", "User:a", "::ffff:10.255.255.255"), Bit(kWrite) | Bit(kDescribe));
+  for (const char* host : {"10.1.0.1", "11.0.0.0", "a00::", ""}) EXPECT_EQ(Granted("t", "User:a", host), 0) << host;
+  EXPECT_TRUE(WritesSome());
+  Add("*", {"User:*", "0.0.0.0/0", kWrite, kDeny});
+  EXPECT_FALSE(WritesSome());
+  options_.allow_everyone_if_no_acl = true;
+  EXPECT_FALSE(WritesSome());
+}
+
+// The answers are those of Kafka 4.4.0.
+TEST(AddressRange, AcceptsAndMatchesWhatKafkaDoes) {
+  const auto matched = [](const char* text) {
+    const std::optional<AddressRange> range = AddressRange::Parse(text);
+    if (!range.has_value()) return "refused";
+    const bool ipv4 = range->Contains(*AddressRange::OfAddress("127.0.0.1"));
+    const bool ipv6 = range->Contains(*AddressRange::OfAddress("::1"));
+    return ipv4 && ipv6 ? "both" : ipv4 ? "127.0.0.1" : ipv6 ? "::1" : "neither";
+  };
+  for (const char* text : {"127.0.0.0/8", "127.9.9.9/8", "127.0.0.1/32", "127.0.0.0/31", "0.0.0.0/0", "127.0.0.0/08",
+                           "127.000.000.001/32"})
+    EXPECT_STREQ(matched(text), "127.0.0.1") << text;
+  for (const char* text : {"::1/128", "::/0", "::/127", "::1/0128", "::1/+128", "::1/-0", "[::1]/128", "::1%1/128",
+                           "00000::1/128", "::0.0.0.1/128"})
+    EXPECT_STREQ(matched(text), "::1") << text;
+  for (const char* text : {"127.0.0.2/31", "10.0.0.0/8", "::2/127", "2001:DB8::/32", "::127.0.0.1/128"})
+    EXPECT_STREQ(matched(text), "neither") << text;
+  for (const char* text : {"127.0.0.0/33",
+                           "127.0.0.0/008",
+                           "127.0.0.0/+8",
+                           "127.0.0.0/-0",
+                           "127.0.0.0/",
+                           "/8",
+                           "127/8",
+                           "0127.0.0.1/32",
+                           "127.0.0.256/8",
+                           "127.0.0.0/255.0.0.0",
+                           "127.0.0.0/8/8",
+                           " 127.0.0.0/8",
+                           "*/8",
+                           "localhost/8",
+                           "::1/129",
+                           "::1/-1",
+                           "::1%/128",
+                           "::ffff:127.0.0.0/104",
+                           "::ffff:127.0.0.0/8",
+                           "::ffff:0:0/80",
+                           "::/",
+                           ":::/0",
+                           "1.2.3.4::/32"})
+    EXPECT_STREQ(matched(text), "refused") << text;
+}
+
 TEST(CanonicalAddress, HasOneSpellingForEachAddress) {
   EXPECT_EQ(CanonicalAddress("::ffff:10.0.0.1"), "10.0.0.1");
   EXPECT_EQ(CanonicalAddress("::"), "0:0:0:0:0:0:0:0");

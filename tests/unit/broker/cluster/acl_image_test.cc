@@ -3,6 +3,7 @@
 #include "broker/access/acl_table.h"
 #include "broker/cluster/acl_znodes.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 
 namespace synod::broker::cluster {
@@ -20,6 +21,22 @@ TEST(AclImage, A14KeepsTheAclsWhenOneTransactionDeletesThemAndTheClusterId) {
   EXPECT_EQ(image.acls().size(), 1U);
   EXPECT_TRUE(image.Apply({{"/cluster/id", EncodeClusterId("id"), 0, 5, 5}}, 5).acls);
   EXPECT_EQ(image.acls().size(), 0U);
+}
+
+TEST(AclImage, B20RangesMatchFromTheirFeatureOn) {
+  ClusterImage image;
+  image.Replace({{"/cluster/id", EncodeClusterId("id"), 0, 1, 1},
+                 {"/kafka-acl/Topic/t", EncodeAcls({{"User:a", "10.0.0.0/8"}}), 0, 2, 2},
+                 {"/synod/features", EncodeFeatures({"transactions"}), 0, 3, 3}},
+                3);
+  const auto denied = [&] {
+    return image.acls().Judge({"User:a", "10.0.0.1"}, access::ResourceType::kTopic, "t").denied;
+  };
+  EXPECT_EQ(denied(), 0);
+  EXPECT_TRUE(image.Apply({{"/synod/features", EncodeFeatures({"acl.ranges"}), 1, 3, 4}}, 4).acls);
+  EXPECT_NE(denied(), 0);
+  EXPECT_FALSE(image.Apply({{"/synod/features", std::nullopt, 0, 0, 5}}, 5).acls);
+  EXPECT_NE(denied(), 0);
 }
 
 TEST(AclImage, RefusesAZnodeWithAnyEntryThatItCannotRead) {
