@@ -74,6 +74,7 @@ Json EncodeLinkReport(const std::string& name, const LinkReport& report, size_t 
                   {"partitions", report.partitions},
                   {"leaderless", report.leaderless},
                   {"watched", report.watched},
+                  {"connected", report.connected ? 1 : 0},
                   {"lagging", lagging},
                   {"topics_cut", report.topics_cut || lagging.size() < report.lagging.size()},
                   {"partitions_cut", report.partitions_cut || listed < report.lagging_partitions.size()},
@@ -159,6 +160,8 @@ void AddLinkReports(std::string_view data, LinkReports* sum) {
     if (found == sum->end()) return;
     LinkReport& report = found->second;
     report.partitions = std::min(report.partitions + ReportedNumber(link, "partitions"), kReportedNumberMax);
+    ++report.brokers;
+    report.connected |= ReportedNumber(link, "connected") > 0;
     report.watched = std::max(report.watched, ReportedNumber(link, "watched"));
     report.leaderless = std::max(report.leaderless, ReportedNumber(link, "leaderless"));
     report.lag.Add(ReportedLag(link));

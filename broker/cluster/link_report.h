@@ -47,7 +47,9 @@ struct LinkReport {
   static constexpr size_t kTopicsMax = 500;
   static constexpr size_t kPartitionsMax = 2000;
 
-  bool paused = false;  // as the link's znode says; it is not stored with the report
+  bool paused = false;     // as the link's znode says; it is not stored with the report
+  bool connected = false;  // the source has given some broker its metadata
+  int64_t brokers = 0;     // in a sum, those that have reported
   int64_t partitions = 0;
   int64_t leaderless = 0;  // further partitions, which the controller lists with an unknown lag
   int64_t watched = 0;     // promoted partitions whose end the source has told in the last round

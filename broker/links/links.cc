@@ -102,6 +102,7 @@ void Links::Report() {
                   absl::StrCat("broker ", parts_.admin.options->id.value(), ": ", file.status().message())});
     if (!running.of_controller.empty()) AddControllersView(running.context, &report);
     for (const auto& duty : running.of_controller) duty->AddTo(&report);
+    report.connected = !running.source.brokers().empty();
     running.offsets.AddTo(&report);
     running.records.AddTo(&report);
   }

@@ -12,20 +12,6 @@ namespace {
 
 namespace cluster = broker::cluster;
 
-StoredLink::Topic AttachedTopic(const LinkCommand& command, const std::string& name) {
-  const kafka::Topic &here = command.local->metadata().topics.at(name),
-                     &there = command.source->metadata().topics.at(name);
-  StoredLink::Topic topic{{.link = command.options.name, .name = name, .source_id = IdOfTopic(there)}, IdOfTopic(here)};
-  for (const auto& [index, partition] : here.partitions) topic.partitions[index].unconfirmed = true;
-  for (const kafka::Topic* side : {&here, &there}) {
-    for (const auto& [index, partition] : side->partitions) {
-      const broker::LeaderEpoch epoch = std::min(broker::LeaderEpoch(partition.leader_epoch), cluster::kSourceEpochMax);
-      topic.epoch_floor = std::max(topic.epoch_floor, epoch + cluster::kLinkEpochGap);
-    }
-  }
-  return topic;
-}
-
 // What --force does not override.
 absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   SYNOD_ASSIGN_OR_RETURN(const bool enabled, command.store.HasFeature(cluster::kTopicLinksFeature));
@@ -36,6 +22,27 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
                                          " leads to this cluster; name the source in its bootstrap.servers");
   SYNOD_ASSIGN_OR_RETURN(const auto links, command.store.ReadAll());
   if (links.contains(wanted.name)) return absl::AlreadyExistsError("link " + wanted.name + " already exists");
+  return CheckOtherLinks(command.store, wanted);
+}
+
+}  // namespace
+
+StoredLink::Topic AttachedTopic(const std::string& link, const std::string& name, const kafka::Topic& copy,
+                                const kafka::Topic& original) {
+  StoredLink::Topic topic{{.link = link, .name = name, .source_id = IdOfTopic(original)}, IdOfTopic(copy)};
+  for (const auto& [index, partition] : copy.partitions) topic.partitions[index].unconfirmed = true;
+  for (const kafka::Topic* side : {&copy, &original}) {
+    for (const auto& [index, partition] : side->partitions) {
+      const broker::LeaderEpoch epoch = std::min(broker::LeaderEpoch(partition.leader_epoch), cluster::kSourceEpochMax);
+      topic.epoch_floor = std::max(topic.epoch_floor, epoch + cluster::kLinkEpochGap);
+    }
+  }
+  return topic;
+}
+
+absl::Status CheckOtherLinks(LinkStore& store, const StoredLink& wanted) {
+  SYNOD_ASSIGN_OR_RETURN(auto links, store.ReadAll());
+  links.erase(wanted.name);
   for (const auto& [name, other] : links) {
     if (wanted.link.acls && other.link.acls && !other.link.ended)
       return absl::FailedPreconditionError("link " + name + " already copies ACLs, and only one can; leave out --acls");
@@ -48,8 +55,6 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 absl::Status CreateLink(LinkCommand& command) {
   const LinkOptions& o = command.options;
   StoredLink link{o.name, o.link};
@@ -61,7 +66,7 @@ absl::Status CreateLink(LinkCommand& command) {
     topics.push_back(name);
     if (!command.local->metadata().topics.contains(name)) continue;
     existing.push_back(name);
-    if (o.attach) link.topics[name] = AttachedTopic(command, name);
+    if (o.attach) link.topics[name] = AttachedTopic(o.name, name, command.local->metadata().topics.at(name), topic);
   }
   SYNOD_RETURN_IF_ERROR(CheckLinkFits(command, link));
   SYNOD_ASSIGN_OR_RETURN(LinkFindings found, CheckNewLink(command, topics));

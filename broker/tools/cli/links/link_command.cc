@@ -268,12 +268,24 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
   CLI::App* promote = add("promote", kLinkAll, &PromoteLink,
                           "Fence the source, wait until both sides are equal, and make the topics writable");
   promote->add_flag("--fenced", o->fenced, "Set no fence, because you have stopped the source's producers");
-  promote->add_flag("--active-groups", o->active_groups,
-                    "Accept groups with members at the source; they read some records again");
-  promote->add_flag("-f,--force", o->force, "Accept groups that continue at a later offset here than at the source");
-  promote->add_option("--max-lag", o->max_lag, "Refuse if the copy is more records behind; default: 1000000");
-  AddTimeOption(promote, "--settle", &o->settle, "How long the source must not grow");
-  AddTimeOption(promote, "--wait", &o->wait, "Give up after this time");
+  CLI::App* reverse = add("reverse", kLinkAll, &ReverseLink,
+                          "Exchange the roles of two Synod sites: promote the link, and make its source follow");
+  reverse->add_option("NEW_NAME", o->new_name, "Name of the link that the source gets")->required()->check(is_name);
+  Settings& ensemble = o->source_ensemble;
+  reverse->add_option("--source-servers", ensemble.servers, "The source's coordinators, with its brokers' chroot")
+      ->required();
+  reverse->add_option("--source-auth-file", ensemble.auth_files, "As --auth-file, for them")->allow_extra_args(false);
+  reverse->add_option("--source-cacert", ensemble.tls.cacert, "As --cacert, for them");
+  reverse->add_option("--source-cert", ensemble.tls.cert, "As --cert, for them");
+  reverse->add_option("--source-client-config", ensemble.tls.client_config, "As --client-config, for them");
+  for (CLI::App* verb : {promote, reverse}) {
+    verb->add_flag("--active-groups", o->active_groups,
+                   "Accept groups with members at the source; they read some records again");
+    verb->add_flag("-f,--force", o->force, "Accept groups that continue at a later offset here than at the source");
+    verb->add_option("--max-lag", o->max_lag, "Refuse if the copy is more records behind; default: 1000000");
+    AddTimeOption(verb, "--settle", &o->settle, "How long the source must not grow");
+    AddTimeOption(verb, "--wait", &o->wait, "Give up after this time");
+  }
   CLI::App* failover = add("failover", kLinkWrites | kLinkBrokers, &FailOverLink,
                            "Make the topics writable without the source; uncopied records are lost");
   failover->add_flag("-f,--force", o->force, "Also stale topics, which may hold deleted keys");
@@ -283,10 +295,10 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
       add("unfence", kLinkWrites | kLinkSource, &UnfenceLink, "Remove the fence that promote has set at the source");
   unfence->add_flag("-f,--force", o->force, "Also for topics that are writable here");
   add("delete", kLinkWrites, &DeleteLink, "Delete a link that no topic follows; its topics stay");
-  for (CLI::App* verb : {promote, failover})
+  for (CLI::App* verb : {promote, reverse, failover})
     verb->add_flag("--producers-restarted", o->producers_restarted,
                    "Confirm that no producer from before the upgrade to 0.4 will write to the topics");
-  for (CLI::App* verb : {promote, failover, rewind})
+  for (CLI::App* verb : {promote, reverse, failover, rewind})
     verb->add_flag("--execute", o->execute, "Do it; otherwise only the plan is printed");
   for (CLI::App* verb : {promote, failover, rewind, unfence})
     verb->add_option("TOPIC", o->topics, "Default: all topics of the link");

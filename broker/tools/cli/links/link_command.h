@@ -17,6 +17,8 @@ struct LinkOptions {
   std::string name;
   std::vector<std::string> topics;
   std::string source_config;
+  std::string new_name;  // of a reversed link
+  Settings source_ensemble;
   broker::cluster::Link link{.groups = ".*"};
   bool attach = false, check = false, execute = false, force = false;
   bool fenced = false, active_groups = false, producers_restarted = false;
@@ -36,9 +38,16 @@ struct LinkCommand {
   absl::StatusOr<StoredLink> ReadLink();
 };
 
+// The record that makes the existing topic `copy` follow `original`, once its partitions are confirmed. create.cc
+StoredLink::Topic AttachedTopic(const std::string& link, const std::string& name, const kafka::Topic& copy,
+                                const kafka::Topic& original);
+// FailedPrecondition: a link of another name has one of its topics, or copies ACLs too. create.cc
+absl::Status CheckOtherLinks(LinkStore& store, const StoredLink& wanted);
+
 absl::Status CreateLink(LinkCommand& command);    // create.cc
 absl::Status PromoteLink(LinkCommand& command);   // promote.cc
 absl::Status FailOverLink(LinkCommand& command);  // failover.cc
+absl::Status ReverseLink(LinkCommand& command);   // reverse.cc
 absl::Status RewindLink(LinkCommand& command);    // rewind.cc
 
 }  // namespace synod::cli

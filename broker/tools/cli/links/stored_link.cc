@@ -111,14 +111,18 @@ absl::Status LinkStore::Create(const StoredLink& link) {
   const client::CreateOptions if_missing{.on_existing = client::OnExisting::kKeep};
   std::vector<client::Operation> operations = {
       client::Operation::Create(std::string(cluster::kLinksPath), "", if_missing),
-      client::Operation::Create(std::string(cluster::kLinkedTopicsPath), "", if_missing),
-      client::Operation::Create(cluster::LinkPath(link.name), cluster::EncodeLink(link.link))};
-  DeleteSeenGroups(link.name, &operations);
+      client::Operation::Create(std::string(cluster::kLinkedTopicsPath), "", if_missing)};
+  const std::string path = cluster::LinkPath(link.name), data = cluster::EncodeLink(link.link);
+  if (link.link.version < 0) {
+    operations.push_back(client::Operation::Create(path, data));
+    DeleteSeenGroups(link.name, &operations);
+  }
   for (const auto& [name, topic] : link.topics) {
     if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
     operations.push_back(
         client::Operation::Create(cluster::LinkedTopicPath(topic.id), cluster::EncodeLinkedTopic(topic)));
   }
+  if (link.link.version >= 0) operations.push_back(client::Operation::Set(path, data, link.link.version));
   return Commit(std::move(operations), "the link");
 }
 

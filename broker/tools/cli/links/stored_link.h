@@ -46,6 +46,7 @@ class LinkStore : public ClusterZnodes {
   // FailedPrecondition: the feature link.changes is not enabled.
   absl::Status CheckLinkChanges();
 
+  // With a `link.version`, it adds the topics to that version of an existing link, and then replaces its settings.
   absl::Status Create(const StoredLink& link);
   // Changes the topics, a few hundred in a transaction, and with the last of them the link. Each transaction changes
   // the version of the link's znode, which stops what the brokers have decided before (C6).
