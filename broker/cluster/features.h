@@ -22,7 +22,7 @@ inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 inline constexpr std::string_view kLogComparisonFeature = "log.comparison";
 // Topics may follow those of another cluster (C1).
 inline constexpr std::string_view kTopicLinksFeature = "topic.links";
-// A link can be paused and can exclude names, a partition can be copied again, and copied offsets are marked (C3, C6).
+// A link can be paused, changed and reversed, and a partition can be copied again (C3).
 inline constexpr std::string_view kLinkChangesFeature = "link.changes";
 // The host of an ACL may be an address range (KIP-1276).
 inline constexpr std::string_view kAclRangesFeature = "acl.ranges";
