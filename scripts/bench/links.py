@@ -1,4 +1,4 @@
-"""Compares a link with MirrorMaker 2, and measures its lag and its cost when idle. See docs/internals/benchmarks.md."""
+"""Compares a link with MirrorMaker 2, and measures its lag, its cost when idle and its use of a slow line. See docs/internals/benchmarks.md."""
 import argparse
 import base64
 import importlib
@@ -83,12 +83,17 @@ def compare(options: argparse.Namespace, kafka: Any, site: Any) -> None:
 
 def lag(options: argparse.Namespace, kafka: Any, site: Any) -> None:
     megabytes = 10 * options.seconds
+    records = megabytes * BLOCKS_PER_MB * BLOCK_RECORDS
     kafka.create("steady", PARTITIONS)
     link(kafka, site, "steady")
     site.wait_healthy("steady", PARTITIONS)
-    command = ["kcat", "-Cqu", "-b", site.bootstrap(), "-t", "steady", "-f", r"%T\n", "-c", str(megabytes * BLOCKS_PER_MB * BLOCK_RECORDS)]
+    command = ["kcat", "-Cqu", "-b", site.bootstrap(), "-t", "steady", "-f", r"%T\n", "-c", str(records + PARTITIONS)]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as consumer, ThreadPoolExecutor() as pool:
         assert consumer.stdout
+        # Its start must not count as lag.
+        for partition in range(PARTITIONS):
+            kafka.produce("steady", ["ready"], "-p", str(partition))
+            consumer.stdout.readline()
         pool.submit(produce, kafka, "steady", megabytes, 10)
         percentiles = statistics.quantiles([time.time() * 1000 - int(line) for line in consumer.stdout], n=100)
     print(f"from the producer to a consumer of the copy at 10 MB/s: p50 {percentiles[49]:.0f} ms, p99 {percentiles[98]:.0f} ms", flush=True)
@@ -111,10 +116,33 @@ def idle(options: argparse.Namespace, kafka: Any, site: Any) -> None:
     print(f"{options.partitions:,} idle partitions: {linked:.1f} % of a core with the link, {percent_of_a_core():.1f} % without")
 
 
+def slow(options: argparse.Namespace) -> None:
+    """From the creation of the link to the last record, so the logins and the first requests count."""
+    rate, settings = 100_000, {"message.max.bytes": 11_000_000}
+    loads = {"one record of 10 MB": [10_000_000], "5,000 records of 1 kB": [1000] * 5000}
+    with (SITES.SynodSite(f"{options.data}/east", 22500, 1, settings, distant=True) as east,
+          SITES.SynodSite(f"{options.data}/west", 24000, 1, settings) as west):
+        east.proxies[0].up.rate = east.proxies[0].down.rate = rate
+        for number, (name, sizes) in enumerate(loads.items()):
+            topic = f"slow{number}"
+            east.create(topic)
+            east.produce(topic, [os.urandom(size // 2).hex() for size in sizes], "-X", "message.max.bytes=11000000", "-X", "batch.num.messages=50")
+            west.synod("link", "create", topic, "--topics", topic, *west.source_file(topic, east.far_bootstrap()))
+            began, faults = time.monotonic(), set()
+            while not any(end == len(sizes) for labels, end in west.metric("synod_partition_high_watermark").items() if f'"{topic}"' in labels):
+                if time.monotonic() - began > 3 * sum(sizes) / rate:
+                    raise SystemExit(west.synod("link", "describe", topic))
+                faults |= {reason for _, reason in west.faults(topic)}
+                time.sleep(0.5)
+            seconds = time.monotonic() - began
+            print(f"100 kB/s and a round trip of 100 ms, {name}: {seconds:.1f} s, {100 * sum(sizes) / rate / seconds:.0f} % of the line; "
+                  f"faults: {', '.join(sorted(faults)) or 'none'}", flush=True)
+
+
 def main() -> None:
     rows = {"compare": compare, "lag": lag, "idle": idle}
     parser = argparse.ArgumentParser(prog="scripts/bench.sh links", description=__doc__)
-    parser.add_argument("--rows", default=",".join(rows), help="benchmarks to run, separated by commas (%(default)s)")
+    parser.add_argument("--rows", default=",".join(rows), help="benchmarks to run, separated by commas (%(default)s); slow takes 3 minutes")
     parser.add_argument("--megabytes", type=int, default=1000, help="size of the first copy (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="of the first copy; the median is reported (%(default)s)")
     parser.add_argument("--seconds", type=int, default=20, help="duration of the other measurements (%(default)s)")
@@ -124,9 +152,14 @@ def main() -> None:
     SUPERVISE.ensure_supervised()
     options.data = os.path.abspath(f"{options.data}/links")
     shutil.rmtree(options.data, ignore_errors=True)
-    with SITES.KafkaSite(f"{options.data}/kafka", java=["java"]) as kafka, SITES.SynodSite(f"{options.data}/synod", 21000) as site:
-        for row in options.rows.split(","):
-            rows[row](options, kafka, site)
+    chosen = options.rows.split(",")
+    if "slow" in chosen:
+        slow(options)
+        chosen.remove("slow")
+    if chosen:
+        with SITES.KafkaSite(f"{options.data}/kafka", java=["java"]) as kafka, SITES.SynodSite(f"{options.data}/synod", 21000) as site:
+            for row in chosen:
+                rows[row](options, kafka, site)
 
 
 if __name__ == "__main__":
