@@ -1,0 +1,98 @@
+"""`synod link reverse` between two Synod sites."""
+import json
+import sys
+
+import pytest
+
+from tests.harness.drivers import Refused
+from tests.harness.kafka_sites import SynodSite, wait
+from tests.harness.kafka_wire import Connection, errors
+from tests.harness.pytest_suite import run_pytest
+
+QUICK = {"synod.link.sync.interval.ms": 200}
+
+
+@pytest.fixture(name="sites")
+def two_sites(tmp_path):
+    with SynodSite(tmp_path / "east", 21000, 1, QUICK) as east, SynodSite(tmp_path / "west", 22500, 1, QUICK) as west:
+        east.create("orders", 2)
+        east.produce("orders", range(10), "-p", "0")
+        west.synod("link", "create", "east", "--topics", "[a-z]+", "--throttle", "5M", *west.source_file("east", east.bootstrap()))
+        yield east, west
+
+
+def reverse(copy, source, name, new_name, *options, code=0):
+    return copy.synod("link", "reverse", name, new_name, "--source-config", copy.links / f"{name}.properties",
+                      "--source-servers", source.hosts(), "--settle", "200ms", *options, code=code)
+
+
+def links_of(site):
+    return [json.loads(line)["link"] for line in site.synod("--json", "link", "list").splitlines()]
+
+
+def writes_to(site, topic, value):
+    try:
+        site.produce(topic, [value], "-p", "0", "-X", "enable.idempotence=false", "-X", "retries=0")
+    except Refused:
+        return False
+    return True
+
+
+def check_roles(active, copy, topics, value):
+    for topic in topics:
+        assert not writes_to(copy, topic, "refused")
+        active.produce(topic, [value], "-p", "0")
+        wait(lambda topic=topic: copy.records(topic) == active.records(topic), f"{topic} is copied")
+
+
+def test_the_roles_are_exchanged_twice(sites):
+    east, west = sites
+    east.create("emptied")
+    east.produce("emptied", range(5))
+    deletion = [{"name": "emptied", "partitions": [{"partition_index": 0, "offset": 5}]}]
+    assert not any(errors([Connection(int(east.broker_host(1).split(":")[1])).ask("DeleteRecords", topics=deletion)]))
+    east.synod("consume", "orders", "--group", "billing", "--count", 4)
+    west.wait_healthy("east", 3)
+
+    assert "--source-servers" in reverse(west, west, "east", "west", "--execute", code=1)
+    assert "Nothing was changed" in reverse(west, east, "east", "west")
+    assert "west.properties" in reverse(west, east, "east", "west", "--execute", code=1)
+    assert (links_of(east), writes_to(east, "orders", "before the fence")) == ([], True)
+
+    east.source_file("west", west.bootstrap())
+    reverse(west, east, "east", "west", "--execute")
+    assert (links_of(east), links_of(west)) == (["west"], [])
+    assert {key: east.describe("west")[key] for key in ("topic_pattern", "throttle", "following", "fault_count")} == {
+        "topic_pattern": "[a-z]+", "throttle": 5 << 20, "following": 2, "fault_count": 0}
+    assert "active site" in reverse(west, east, "east", "west", "--execute"), "a second run finds the work done"
+    check_roles(west, east, ["orders", "emptied"], "at west")
+    west.synod("consume", "orders", "--group", "billing", "--count", 3)
+
+    reverse(east, west, "west", "east", "--execute")
+    check_roles(east, west, ["orders", "emptied"], "at east again")
+    assert [record[1] for _, record in sorted(west.records("orders").items())] == [
+        *map(str, range(10)), "before the fence", "at west", "at east again"]
+    assert east.synod("consume", "orders", "--group", "billing", "--count", 1).split()[0] == "7"
+    assert all("Health: ok" in site.synod("health") for site in sites)
+
+
+def test_it_goes_on_after_a_promotion_but_not_after_a_loss(sites):
+    east, west = sites
+    east.create("other")
+    east.source_file("west", west.bootstrap())
+    west.wait_healthy("east", 3)
+    west.synod("link", "promote", "east", "orders", "--source-config", west.links / "east.properties", "--settle", "200ms", "--execute")
+    west.produce("orders", ["after the promotion"], "-p", "0")
+    west.synod("link", "failover", "east", "other", "--execute")
+    east.produce("other", ["only at east"])
+    assert "other-0" in reverse(west, east, "east", "west", "--execute", code=1)
+    assert links_of(east) == []
+
+    for site in sites:
+        site.synod("topic", "delete", "other")
+    reverse(west, east, "east", "west", "--execute")
+    check_roles(west, east, ["orders"], "at west")
+
+
+if __name__ == "__main__":
+    sys.exit(run_pytest(__file__))
