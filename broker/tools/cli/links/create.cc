@@ -17,6 +17,7 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   SYNOD_ASSIGN_OR_RETURN(const bool enabled, command.store.HasFeature(cluster::kTopicLinksFeature));
   if (!enabled)
     return absl::FailedPreconditionError("links need the feature topic.links; upgrade all brokers to 0.4 or later");
+  if (cluster::UsesLinkChanges(wanted.link)) SYNOD_RETURN_IF_ERROR(command.store.CheckLinkChanges());
   if (wanted.link.source_cluster == command.local->metadata().cluster_id)
     return absl::FailedPreconditionError(command.options.source_config +
                                          " leads to this cluster; name the source in its bootstrap.servers");
