@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
-#include <tuple>
 #include <utility>
 
 #include "absl/strings/numbers.h"
@@ -158,8 +156,25 @@ class LinkPreflight {
 
   absl::Status CheckAcls() { return CheckLinkAcls(command_, &found_); }
 
+  // `listed_since` is the first release of Kafka that serves the request, and `right` what it needs on the cluster.
+  template <typename Request>
+  absl::StatusOr<typename Request::Response> ListAll(const char* listed_since, const char* right) {
+    const auto ask = [&](kafka::KafkaConnection& to) -> absl::StatusOr<typename Request::Response> {
+      SYNOD_ASSIGN_OR_RETURN(const bool served, kafka::Serves(to, Request()));
+      if (served) return kafka::Call(to, Request());
+      return absl::FailedPreconditionError(absl::StrCat("they are not copied, and Kafka before ", listed_since,
+                                                        " does not list them; see its `kafka-configs --describe`"));
+    };
+    SYNOD_ASSIGN_OR_RETURN(auto response, source_.AskAny(ask));
+    if (response.error_code == Code(broker::ErrorCode::kClusterAuthorizationFailed))
+      return absl::PermissionDeniedError(absl::StrCat("listing them needs ", right, " on the source's cluster"));
+    if (response.error_code != 0) return kafka::Refusal("the source", response.error_code);
+    return response;
+  }
+
   absl::Status CheckUsers() {
-    SYNOD_ASSIGN_OR_RETURN(const auto response, ListAll<broker::protocol::DescribeUserScramCredentialsRequest>("2.7"));
+    SYNOD_ASSIGN_OR_RETURN(const auto response,
+                           ListAll<broker::protocol::DescribeUserScramCredentialsRequest>("2.7", "Describe"));
     std::vector<std::string> users(response.results.size());
     std::ranges::transform(response.results, users.begin(), [](const auto& result) { return result.user; });
     if (!users.empty())
@@ -168,7 +183,8 @@ class LinkPreflight {
   }
 
   absl::Status CheckQuotas() {
-    SYNOD_ASSIGN_OR_RETURN(const auto response, ListAll<broker::protocol::DescribeClientQuotasRequest>("2.6"));
+    SYNOD_ASSIGN_OR_RETURN(const auto response,
+                           ListAll<broker::protocol::DescribeClientQuotasRequest>("2.6", "DescribeConfigs"));
     std::vector<std::string> owners;
     for (size_t i = 0; response.entries.has_value() && i < response.entries->size(); ++i) {
       for (const auto& entity : (*response.entries)[i].entity)
