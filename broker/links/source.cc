@@ -75,7 +75,7 @@ void Source::Exchange(BrokerId broker, const Api& api, Encoder encode, Decoder d
       decode(0, absl::UnimplementedError(why), nullptr);
     }));
   }
-  Call(broker, protocol::ApiVersionsRequest(), {},
+  Call(broker, protocol::ApiVersionsRequest(),
        [this, broker, api, encode = std::move(encode), decode = std::move(decode)](const auto& response,
                                                                                    ReceiveBuffer*) mutable {
          if (!response.ok()) return decode(0, response.status(), nullptr);
@@ -109,7 +109,13 @@ void Source::Send(BrokerId broker, protocol::ApiKey key, int16_t version, const 
       key == protocol::ApiKey::kFetch ? kSourceFetchTimeout : kSourceTimeout, scope_.Bind(std::move(take)));
 }
 
-void Source::ReadTopics(const std::optional<std::vector<std::string>>& names, TopicsDone done) {
+int16_t Source::NewestVersion(BrokerId broker, protocol::ApiKey key) const {
+  const auto* const served = cluster::Find(served_, broker);
+  const auto* const range = served == nullptr ? nullptr : cluster::Find(*served, static_cast<int16_t>(key));
+  return range == nullptr ? int16_t{-1} : range->newest;
+}
+
+void Source::ReadTopics(const std::optional<std::vector<std::string>>& names, TopicsDone done, BrokerId first) {
   const auto servers = network_->Bootstrap(link_);
   if (!servers.ok()) {
     return loop_->Post(scope_.Bind(
@@ -125,6 +131,7 @@ void Source::ReadTopics(const std::optional<std::vector<std::string>>& names, To
     for (size_t i = 0; i < std::min(known->size(), kMetadataAttempts); ++i)
       candidates.push_back(std::next(known->begin(), static_cast<ptrdiff_t>((turn_ + i) % known->size()))->first);
   }
+  if (first != kNoBroker) candidates.push_back(first);
   protocol::MetadataRequest request{.allow_auto_topic_creation = false};
   if (names.has_value()) {
     request.topics.emplace();
@@ -136,7 +143,7 @@ void Source::ReadTopics(const std::optional<std::vector<std::string>>& names, To
 void Source::AskForTopics(std::vector<BrokerId> candidates, const protocol::MetadataRequest& request, TopicsDone done) {
   const BrokerId broker = candidates.back();
   candidates.pop_back();
-  Call(broker, request, protocol::kLinkSourceMetadata,
+  Call(broker, request,
        [this, candidates = std::move(candidates), request, done = std::move(done)](const auto& response,
                                                                                    ReceiveBuffer*) mutable {
          const absl::StatusOr<SourceTopics> topics = response.ok() ? TakeMetadata(*response) : response.status();

@@ -45,22 +45,22 @@ class Source {
   Source(protocol::SourceNetwork* network, Executor* loop, std::string link, std::string cluster_id)
       : network_(network), loop_(loop), link_(std::move(link)), cluster_id_(std::move(cluster_id)) {}
 
-  // Of all topics if there are no `names`. NotFound: another cluster has answered.
+  // Of all topics if there are no `names`. It asks `first` before the others. NotFound: another cluster has answered.
   using TopicsDone = absl::AnyInvocable<void(const absl::StatusOr<SourceTopics>&)>;
-  void ReadTopics(const std::optional<std::vector<std::string>>& names, TopicsDone done);
+  void ReadTopics(const std::optional<std::vector<std::string>>& names, TopicsDone done, BrokerId first = kNoBroker);
   // As of the last ReadTopics that succeeded, after which there is at least one.
   const std::map<BrokerId, protocol::SourceNetwork::Address>& brokers() const { return brokers_; }
+  // The newest version that the broker serves; -1: none, or it is unknown since a request has failed.
+  int16_t NewestVersion(BrokerId broker, protocol::ApiKey key) const;
 
   // `done` takes an absl::StatusOr<Request::Response>, and the ReceiveBuffer* of its records. Errors are those of
   // PeerClient, and Unimplemented if there is no common version.
   template <typename Request, typename Done>
   void Call(BrokerId broker, Request request, Done done) {
-    const Versions versions = protocol::UsableVersions(request);
-    Call(broker, std::move(request), versions, std::move(done));
-  }
-  template <typename Request, typename Done>
-  void Call(BrokerId broker, Request request, Versions versions, Done done) {
     using Response = typename Request::Response;
+    // A link begins with Metadata, so that is where a source that is too old is refused.
+    const Versions versions =
+        Request::kKey == protocol::ApiKey::kMetadata ? protocol::kLinkSourceMetadata : UsableVersions(request);
     Exchange(
         broker, {Request::kKey, Request::kName, versions},
         [request = std::move(request)](int16_t version, int32_t correlation_id, std::string* frame) {

@@ -110,7 +110,7 @@ void SourceFetcher::CheckEpochs(Turn turn) {
     }
     End(turn, absl::OkStatus(), response->throttle_time_ms);
   };
-  context_.source->Call(broker_, std::move(request), {3, 4}, scope_.Bind(std::move(done)));
+  context_.source->Call(broker_, std::move(request), scope_.Bind(std::move(done)));
 }
 
 void SourceFetcher::FindStarts(Turn turn) {
@@ -131,11 +131,10 @@ void SourceFetcher::FindStarts(Turn turn) {
     }
     End(turn, absl::OkStatus(), response->throttle_time_ms);
   };
-  context_.source->Call(broker_, std::move(request), {5, 7}, scope_.Bind(std::move(done)));
+  context_.source->Call(broker_, std::move(request), scope_.Bind(std::move(done)));
 }
 
 void SourceFetcher::Fetch(Turn turn, absl::Duration wait) {
-  constexpr int16_t kLastByName = 12, kFirstById = 13;
   const int64_t rate = context_.link().throttle;
   const int64_t bytes = single_batches_ ? 1 : line_bytes_;
   protocol::FetchRequest request{.max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(wait)),
@@ -147,21 +146,17 @@ void SourceFetcher::Fetch(Turn turn, absl::Duration wait) {
   for (const Asked& one : turn.asked) order.push_back(one.partition.get());
   // The source fills the response in this order, and only the first batch may exceed the limits.
   if (!turn.idle) std::ranges::stable_sort(order, {}, &CopiedPartition::served_at);
-  bool by_id = true;
   for (const CopiedPartition* const partition : order) {
     const std::string& topic = partition->name().topic;
-    if (request.topics.empty() || request.topics.back().topic != topic) {
+    if (request.topics.empty() || request.topics.back().topic != topic)
       request.topics.push_back({topic, partition->source_id()});
-      by_id &= !partition->source_id().empty();
-    }
     request.topics.back().partitions.push_back(partition->NextFetch());
   }
   auto done = [this, turn = std::move(turn), asked_ms = context_.clock->WallMillis()](const auto& response,
                                                                                       ReceiveBuffer* buffer) {
     response.ok() ? TakeFetch(turn, *response, buffer, asked_ms) : End(turn, response.status());
   };
-  context_.source->Call(broker_, std::move(request), {11, by_id ? kFirstById : kLastByName},
-                        scope_.Bind(std::move(done)));
+  context_.source->Call(broker_, std::move(request), scope_.Bind(std::move(done)));
 }
 
 void SourceFetcher::TakeFetch(const Turn& turn, const protocol::FetchResponse& response, ReceiveBuffer* buffer,

@@ -104,18 +104,6 @@ absl::StatusOr<size_t> CallEach(KafkaConnection& connection, const std::vector<R
   return calls.size();
 }
 
-// For the callers in tools/cli/links that still name versions. They go with the last of them.
-template <typename Request>
-absl::StatusOr<typename Request::Response> Call(KafkaConnection& connection, const Request& request, int16_t,
-                                                size_t max_bytes = kMaxResponseBytes, std::string* frame = nullptr) {
-  return Call(connection, request, CallOptions{max_bytes, frame});
-}
-template <typename Request>
-absl::StatusOr<typename Request::Response> CallNewest(KafkaConnection& connection, const Request& request, Versions,
-                                                      size_t max_bytes = kMaxResponseBytes) {
-  return Call(connection, request, CallOptions{max_bytes});
-}
-
 template <typename Result>
 absl::StatusOr<Outcome> OnlyOutcome(const std::vector<Result>& results) {
   SYNOD_RETURN_IF_ERROR(CheckOneResult(results.size()));
