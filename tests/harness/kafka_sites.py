@@ -1,16 +1,17 @@
-"""The clusters of the tests and benchmarks of links and topic backups: Synod's, and Apache Kafka's in KRaft mode."""
+"""The clusters of the tests and benchmarks of links and topic backups: Synod's, and Apache Kafka's."""
 import json
 import subprocess
 from pathlib import Path
 
 from tests import BIN
-from tests.harness.apache_kafka import KAFKA, KraftCluster, server_class_path
+from tests.harness.apache_kafka import KAFKA, KafkaServer, KraftCluster, server_class_path
 from tests.harness.brokers import Brokers
 from tests.harness.drivers import Kcat
 from tests.harness.java import JAVA
 from tests.harness.proxy import Proxy
 from tests.harness.report import equal, eventually
 from tests.harness.servers import write_config
+from tests.harness.zookeepers import ZooKeeperEnsemble
 
 PATIENCE = 120
 PASSWORD = "Tr0ub4dor-link"
@@ -106,35 +107,25 @@ class SynodSite(Brokers, Cluster):
         return [int(file.read_text().split()[0]) for file in Path(self.data).glob("*/pid")]
 
 
-class KafkaSite(KraftCluster, Cluster):
-    """Node N listens on 26000+N, where everybody is a super user. With a key store it has ACLs, and SASL_SSL on 26020+N."""
+def kafka_settings(brokers):
+    return {"auto.create.topics.enable": "false", "log.cleaner.backoff.ms": 500, "log.cleaner.dedupe.buffer.size": 4 << 20,
+            "group.initial.rebalance.delay.ms": 0, "transaction.state.log.min.isr": 1, "min.insync.replicas": min(brokers, 2),
+            "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
+            **{f"{kind}.replication.factor": brokers for kind in ("default", "offsets.topic", "transaction.state.log")}}
 
-    def __init__(self, directory, version=KAFKA, brokers=1, key_store=None, java=JAVA):
-        def settings_of(number, listeners):
-            security = key_store and {
-                "listeners": f"{listeners},SASL_SSL://127.0.0.1:{26020 + number}", "ssl.keystore.type": "PEM",
-                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
-                "ssl.keystore.location": key_store, "sasl.enabled.mechanisms": "SCRAM-SHA-512,PLAIN", "super.users": "User:ANONYMOUS",
-                "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": f"{SCRAM} required;",
-                # Kafka 4 refuses the SCRAM nonce of Debian's librdkafka.
-                "listener.name.sasl_ssl.plain.sasl.jaas.config": f'{PLAIN} required user_app="{PASSWORD}";',
-                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-            return {
-                "auto.create.topics.enable": "false", "log.cleaner.backoff.ms": 500, "log.cleaner.dedupe.buffer.size": 4 << 20,
-                "group.initial.rebalance.delay.ms": 0, "transaction.state.log.min.isr": 1, "min.insync.replicas": min(brokers, 2),
-                "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
-                **{f"{kind}.replication.factor": brokers for kind in ("default", "offsets.topic", "transaction.state.log")},
-                **(security or {})}
-        super().__init__(directory, range(1, brokers + 1), settings_of, server_class_path(version), (*java, "-Xmx1g"))
 
-    def __enter__(self):
-        self.format(f"--add-scram=SCRAM-SHA-512=[name=link,password={PASSWORD}]")
-        self.start()
-        self.wait_in_sync()
-        return self
+def kafka_security(number, listeners, protocol, authorizer):
+    """The users `link` and `app` log in on 26020+N. Kafka 4 refuses the SCRAM nonce of Debian's librdkafka, hence PLAIN."""
+    prefix = f"listener.name.{protocol.lower()}"
+    return {"listeners": f"{listeners},{protocol}://127.0.0.1:{26020 + number}", "authorizer.class.name": authorizer,
+            "listener.security.protocol.map": f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{protocol}:{protocol}",
+            "sasl.enabled.mechanisms": "SCRAM-SHA-512,PLAIN", "super.users": "User:ANONYMOUS",
+            f"{prefix}.scram-sha-512.sasl.jaas.config": f"{SCRAM} required;",
+            f"{prefix}.plain.sasl.jaas.config": f'{PLAIN} required user_app="{PASSWORD}" user_link="{PASSWORD}";'}
 
-    def __exit__(self, *_):
-        self.stop()
+
+class ApacheKafka(Cluster):
+    """Node N of `nodes` listens on 26000+N, where everybody is a super user."""
 
     def start_broker(self, number):
         self.nodes[number].start()
@@ -150,3 +141,49 @@ class KafkaSite(KraftCluster, Cluster):
 
     def synod(self, *words, code=0):
         return synod("--brokers", self.bootstrap(), "--timeout", "60s", *words, code=code)
+
+
+class KafkaSite(KraftCluster, ApacheKafka):
+    """In KRaft mode. With a key store it has ACLs and SASL_SSL, and with `sasl` ACLs and SASL_PLAINTEXT."""
+
+    def __init__(self, directory, version=KAFKA, brokers=1, key_store=None, java=JAVA, sasl=False):
+        def settings_of(number, listeners):
+            security = kafka_security(number, listeners, "SASL_SSL" if key_store else "SASL_PLAINTEXT",
+                                      "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+            return {**kafka_settings(brokers), **(security if key_store or sasl else {}),
+                    **({"ssl.keystore.type": "PEM", "ssl.keystore.location": key_store} if key_store else {})}
+        super().__init__(directory, range(1, brokers + 1), settings_of, server_class_path(version), (*java, "-Xmx1g"))
+
+    def __enter__(self):
+        self.format(f"--add-scram=SCRAM-SHA-512=[name=link,password={PASSWORD}]")
+        self.start()
+        self.wait_in_sync()
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+
+class ZooKeeperKafkaSite(ApacheKafka):
+    """One broker of release 2.4 to 3.9 with ACLs and SASL_PLAINTEXT, on Debian's ZooKeeper."""
+
+    def __init__(self, directory, version):
+        self.zookeeper = ZooKeeperEnsemble(f"{directory}/zookeeper", ids=(1,))
+        self.nodes = {1: KafkaServer(f"{directory}/node-1", {
+            "broker.id": 1, "zookeeper.connect": self.zookeeper.servers[0].address, "zookeeper.session.timeout.ms": 60000,
+            **kafka_settings(1),
+            **kafka_security(1, f"PLAINTEXT://{self.bootstrap()}", "SASL_PLAINTEXT", "kafka.security.authorizer.AclAuthorizer"),
+        }, java=(*JAVA, "-Xmx1g"), class_path=server_class_path(version))}
+
+    def __enter__(self):
+        self.zookeeper.servers[0].start().wait_ready()
+        self.start_broker(1)
+        self.wait_in_sync()
+        return self
+
+    def __exit__(self, *_):
+        self.nodes[1].stop()
+        self.zookeeper.stop()
+
+    def bootstrap(self, first_port=26000):
+        return f"127.0.0.1:{first_port + 1}"

@@ -1,9 +1,11 @@
 # Moves from real ZooKeeper servers and back, and links from Apache Kafka and between clusters.
-set(with_brokers link link_reverse link_promote link_kafka link_acls link_slow link_offsets link_return)
+set(with_brokers link link_change link_reverse link_promote link_kafka link_versions link_acls link_slow link_offsets link_return)
 set(link_options INPUTS scripts/cluster.sh broker/protocol/messages.txt)
+set(link_change_options ${link_options})
 set(link_acls_options ${link_options})
 set(link_offsets_options ${link_options})
 set(link_promote_options ${link_options})
+set(link_versions_options ${link_options})
 set(link_kafka_options PROGRAMS kafka_driver ${link_options} tests/bench/apache_kafka tests/interop/kafka/java)
 set(link_reverse_options ${link_options})
 set(link_slow_options ${link_options})
