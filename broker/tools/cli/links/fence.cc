@@ -6,6 +6,7 @@
 #include "broker/model/topic_settings.h"
 #include "broker/tools/cli/kafka_acls.h"
 #include "broker/tools/cli/links/link_command.h"
+#include "broker/tools/cli/links/queries.h"
 #include "broker/tools/client/call.h"
 #include "broker/tools/client/configs.h"
 
@@ -13,6 +14,8 @@ namespace synod::cli {
 namespace {
 
 constexpr auto kFencedResource = static_cast<int8_t>(kafka::ConfigResource::kTopic);
+// A KRaft controller takes 10,000, but a broker with ZooKeeper writes them one by one, within our timeout.
+constexpr size_t kFencesPerRequest = 1000;
 constexpr char kFenceByHand[] = "; stop the producers yourself, and add --fenced";
 
 // The first error code.
@@ -23,9 +26,7 @@ absl::StatusOr<int16_t> SetReadOnly(BrokerConnections& brokers, const std::vecto
   for (const std::string& topic : topics)
     request.resources.push_back(
         {kFencedResource, topic, {{broker::kReadOnlySetting, read_only ? kSet : kDelete, "true"}}});
-  SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.AskAny([&](auto& to) {
-    return kafka::CallNewest(to, request, {0, 1});
-  }));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.AskAny([&](auto& to) { return kafka::Call(to, request); }));
   for (const auto& result : response.responses) {
     if (result.error_code != 0) return result.error_code;
   }
@@ -61,12 +62,14 @@ absl::Status SourceFence::CheckReaders() const {
   using broker::access::ResourceType;
   if (by_setting_) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(const std::vector<KafkaAcl> acls, ListKafkaAcls(*source_, {.type = ResourceType::kTopic}));
+  std::set<std::string> literal, prefixes;
+  for (const KafkaAcl& acl : acls)
+    (acl.pattern == broker::access::PatternType::kPrefixed ? prefixes : literal).insert(*acl.name);
+  if (literal.contains(std::string(broker::access::kWildcard))) return absl::OkStatus();
   std::vector<std::string> open = topics_;
-  std::erase_if(open, [&acls](const std::string& topic) {
-    const KafkaAcl filter{ResourceType::kTopic, broker::access::PatternType::kMatch, topic};
-    return std::ranges::any_of(acls, [&](const KafkaAcl& acl) {
-      return filter.Matches(broker::access::ResourcePattern{acl.type, acl.pattern, *acl.name});
-    });
+  std::erase_if(open, [&](const std::string& topic) {
+    return literal.contains(topic) ||
+           std::ranges::any_of(prefixes, [&topic](const std::string& prefix) { return topic.starts_with(prefix); });
   });
   if (open.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("the source has no ACL for ", SomeNames(open),
@@ -79,7 +82,7 @@ absl::StatusOr<std::set<std::string>> SourceFence::FencedOn(kafka::KafkaConnecti
     broker::protocol::DescribeConfigsRequest request;
     for (const std::string& topic : topics_)
       request.resources.push_back({kFencedResource, topic, std::vector<std::string>{broker::kReadOnlySetting}});
-    SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::CallNewest(connection, request, {1, 4}));
+    SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request));
     for (const auto& result : response.results) {
       if (!result.configs.empty() && result.configs[0].value == "true") fenced.insert(result.resource_name);
     }
@@ -91,17 +94,18 @@ absl::StatusOr<std::set<std::string>> SourceFence::FencedOn(kafka::KafkaConnecti
                                                       .host_filter = deny.host,
                                                       .operation = static_cast<int8_t>(deny.operation),
                                                       .permission_type = static_cast<int8_t>(deny.permission)};
-  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, 1));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request));
   for (const auto& resource : response.resources) fenced.insert(resource.resource_name);
   return fenced;
 }
 
 absl::StatusOr<std::vector<std::string>> SourceFence::Unfenced() const {
   std::set<std::string> unfenced;
-  for (const auto& [id, address] : source_->metadata().brokers) {
-    SYNOD_ASSIGN_OR_RETURN(const auto fenced, source_->Ask(id, [this](auto& to) { return FencedOn(to); }));
+  const auto ask = [this](int32_t, kafka::KafkaConnection& to) { return FencedOn(to); };
+  for (const auto& [id, fenced] : source_->AskEach(OnlineBrokers(*source_), ask)) {
+    SYNOD_RETURN_IF_ERROR(fenced.status());
     for (const std::string& topic : topics_) {
-      if (!fenced.contains(topic)) unfenced.insert(topic);
+      if (!fenced->contains(topic)) unfenced.insert(topic);
     }
   }
   return std::vector(unfenced.begin(), unfenced.end());
@@ -120,10 +124,12 @@ absl::Status SourceFence::Set(bool fenced) const {
                                          "; this needs AlterConfigs, and topics that the source still has");
   }
   std::vector<KafkaAcl> acls;
-  acls.reserve(topics_.size());
-  for (const std::string& topic : topics_) acls.push_back(FenceAclOf(topic));
   absl::Status status;
-  (fenced ? CreateKafkaAcls : DeleteKafkaAcls)(*source_, acls, &status);
+  for (size_t i = 0; status.ok() && i < topics_.size(); ++i) {
+    acls.push_back(FenceAclOf(topics_[i]));
+    if (acls.size() == kFencesPerRequest || i + 1 == topics_.size())
+      (fenced ? CreateKafkaAcls : DeleteKafkaAcls)(*source_, std::exchange(acls, {}), &status);
+  }
   return status;
 }
 

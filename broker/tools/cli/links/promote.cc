@@ -1,13 +1,15 @@
 // link promote: fences the source, waits until both clusters are equal, and makes the topics writable (C5 to C7).
 #include <algorithm>
+#include <functional>
 #include <optional>
-#include <set>
 #include <utility>
 
-#include "broker/tools/cli/kafka_acls.h"
-#include "broker/tools/cli/kafka_groups.h"
-#include "broker/tools/cli/kafka_topics.h"
+#include "broker/cluster/acl_copy.h"
+#include "broker/tools/cli/links/acl_check.h"
+#include "broker/tools/cli/links/compare_groups.h"
+#include "broker/tools/cli/links/compare_logs.h"
 #include "broker/tools/cli/links/fence.h"
+#include "broker/tools/cli/links/inventory.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/links/writable.h"
@@ -20,8 +22,12 @@ namespace cluster = broker::cluster;
 
 constexpr absl::Duration kPromotionPoll = absl::Milliseconds(250);
 constexpr absl::Duration kPromotionProgress = absl::Seconds(2);
+constexpr size_t kBatchesComparedAtOnce = 1000;
 
-// It keeps nothing but the fence and its record, so it can be interrupted and run again.
+std::string WholeSeconds(absl::Duration time) { return absl::FormatDuration(absl::Ceil(time, absl::Seconds(1))); }
+
+// It keeps nothing but the fence and its record, so it can be interrupted and run again. Behind the fence, its number
+// of round trips does not depend on the number of partitions or groups, and it downloads no records.
 class Promotion {
  public:
   Promotion(LinkCommand* command, StoredLink link, std::vector<std::string> topics)
@@ -34,55 +40,57 @@ class Promotion {
 
   absl::Status Run() {
     SYNOD_RETURN_IF_ERROR(CheckTopics());
-    if (topics_.empty())
-      return o_.execute ? MakeWritable(command_, {}, {}) : absl::FailedPreconditionError("no topic is left to promote");
+    if (topics_.empty()) {
+      if (!o_.execute) return absl::FailedPreconditionError("no topic is left to promote");
+      SYNOD_ASSIGN_OR_RETURN(groups_, CompareGroups(command_, link_, topics_, nullptr));
+      SayFindings();
+      return MakeWritable(command_, {}, {});
+    }
     SYNOD_RETURN_IF_ERROR(Plan());
     if (!o_.execute) {
+      SayFindings();
       command_.Say("plan", "Nothing was changed; add --execute to do this.");
       return absl::OkStatus();
     }
+    SYNOD_RETURN_IF_ERROR(CompareCopiedBatches());
     SYNOD_RETURN_IF_ERROR(SetFence());
-    if (const absl::Status equal = AwaitEquality(); !equal.ok()) {
+    began_at_ = client::MonotonicNow();
+    if (const absl::Status equal = Await([this] { return Compare(); }); !equal.ok()) {
       return {equal.code(), absl::StrCat(equal.message(), ". Nothing was promoted. Run the command again to go on",
                                          fence_ ? ", or `synod link unfence` to admit the source's producers" : "")};
     }
-    for (const std::string& warning : warnings_) command_.Say("warning", warning);
-    command_.Say("step", absl::StrCat("Both clusters have the same end offsets and last batches in ", ends_.size(),
-                                      " partitions."));
+    SayFindings();
+    command_.Say("step", absl::StrCat("Both clusters have the same end offsets and last leader epochs in ",
+                                      Counted(ends_.size(), "partition"), "."));
     return MakeWritable(command_, topics_, ends_);
   }
 
  private:
-  absl::Status CheckTopics() const {
+  absl::Status CheckTopics() {
+    if (link_.link.paused)
+      return absl::FailedPreconditionError(absl::StrCat("link ", link_.name, " is paused; run `synod link resume ",
+                                                        link_.name, "`, and let it catch up"));
     for (const cluster::LinkFault& fault : link_.report.faults) {
       // The comparison waits for what is unreachable.
-      if (fault.reason != cluster::kLinkUnreachable &&
+      if (fault.reason != cluster::kLinkUnreachable && fault.reason != cluster::kLinkAclNotCopied &&
           (fault.topic.empty() || std::ranges::binary_search(topics_, fault.topic)))
         return absl::FailedPreconditionError(fault.ToString());
     }
-    const kafka::Topics& at_source = source_.metadata().topics;
+    SYNOD_RETURN_IF_ERROR(CheckSourceTopics(command_, link_, topics_));
     for (const std::string& name : topics_) {
-      const auto topic = link_.topics.find(name);
-      if (topic == link_.topics.end() || !at_source.contains(name) ||
-          topic->second.IsReplacedBy(IdOfTopic(at_source.at(name))))
-        return absl::FailedPreconditionError("topic " + name + " was deleted; use `synod link failover` for it");
+      if (link_.topics.at(name).excluded)
+        return absl::FailedPreconditionError(
+            absl::StrCat("topic ", name, " is excluded, so its copy is incomplete; use `synod link alter ", link_.name,
+                         " --stop-excluding-topics`, fail it over, or delete it here"));
       // Otherwise nothing would be compared.
-      if (at_source.at(name).partitions.size() < std::max<size_t>(PartitionsOfTopics(local_, {name}).size(), 1))
+      if (source_.metadata().topics.at(name).partitions.size() <
+          std::max<size_t>(PartitionsOfTopics(local_, {name}).size(), 1))
         return absl::UnavailableError("the source does not list all partitions of topic " + name);
-      if (std::ranges::any_of(topic->second.partitions,
+      if (std::ranges::any_of(link_.topics.at(name).partitions,
                               [](const auto& entry) { return entry.second.unconfirmed || entry.second.stale; }))
         return absl::FailedPreconditionError("topic " + name +
                                              " is not known to be an exact copy; see `synod link describe`. After "
                                              "--attach, the brokers need a few seconds to compare it");
-    }
-    if (!o_.topics.empty() || link_.link.ended) return absl::OkStatus();
-    const cluster::LinkSelection selection(link_.link);
-    for (const auto& [name, topic] : at_source) {
-      const bool promoted = link_.topics.contains(name) && link_.topics.at(name).promoted;
-      if (!selection.HasTopic(name) || promoted || std::ranges::binary_search(topics_, name)) continue;
-      return absl::FailedPreconditionError(
-          "the source's topic " + name +
-          " is new or not copied; see `synod link describe`, or name the topics to promote");
     }
     return absl::OkStatus();
   }
@@ -96,29 +104,66 @@ class Promotion {
           absl::StrCat("the copy is ", Grouped(first_lag_), " records behind; wait, or raise --max-lag"));
     }
     SYNOD_RETURN_IF_ERROR(CheckReplicated(partitions));
-    SYNOD_ASSIGN_OR_RETURN(const size_t groups, CompareGroups(ends, /*final=*/false));
-    for (const auto& producer : ProducersOf(source_, partitions).value_or(std::vector<PartitionProducer>())) {
-      if (producer.open_from >= 0)
-        warnings_.push_back(absl::StrCat(producer.partition.ToString(), " has an open transaction from offset ",
-                                         producer.open_from, ", which must end first"));
-    }
-    for (const std::string& warning : warnings_) {
-      if (!o_.execute) command_.Say("warning", warning);
-    }
+    const auto compare_groups = [this]() -> absl::Status {
+      SYNOD_ASSIGN_OR_RETURN(groups_, CompareGroups(command_, link_, topics_, nullptr));
+      return absl::OkStatus();
+    };
+    SYNOD_RETURN_IF_ERROR(o_.execute ? Await(compare_groups) : compare_groups());
+    if (!o_.execute) SYNOD_RETURN_IF_ERROR(WarnOfOpenTransactions(partitions, ends));
     SYNOD_RETURN_IF_ERROR(CheckProducerIds(command_, partitions));
     if (!o_.fenced) {
       SYNOD_ASSIGN_OR_RETURN(fence_, SourceFence::Choose(&source_, topics_));
       SYNOD_RETURN_IF_ERROR(fence_->CheckReaders());
     }
+    const auto groups =
+        std::ranges::count_if(groups_.at_source, [](const auto& entry) { return !entry.second.offsets.empty(); });
     command_.Say("plan", absl::StrCat("Topics: ", SomeNames(topics_), " (", partitions.size(), " partitions, ",
                                       Grouped(first_lag_), " records behind)"));
-    command_.Say("plan", fence_ ? absl::StrCat("1. Fence them at the source with ", fence_->description(), ".")
-                                : "1. Rely on you to have stopped their producers.");
+    command_.Say("plan", absl::StrCat("1. Compare their last batches, and ",
+                                      fence_ ? absl::StrCat("fence them at the source with ", fence_->description())
+                                             : "rely on you to have stopped their producers",
+                                      "."));
     command_.Say("plan", absl::StrCat("2. Wait until they have no open transaction, and have not grown for ",
                                       absl::FormatDuration(o_.settle), "."));
     command_.Say("plan",
                  absl::StrCat("3. Compare their ends, and the offsets of ", groups, " groups, in both clusters."));
     command_.Say("plan", "4. Stop copying them, and make them writable here.");
+    return absl::OkStatus();
+  }
+
+  absl::Status WarnOfOpenTransactions(const std::vector<TopicPartition>& partitions, const Offsets& earlier_ends) {
+    SYNOD_ASSIGN_OR_RETURN(const Offsets stable,
+                           AllOffsets(source_, partitions, kafka::kLatest, kafka::Isolation::kReadCommitted));
+    for (const TopicPartition& name : partitions) {
+      if (stable.at(name) < earlier_ends.at(name))
+        command_.Say("warning", absl::StrCat(name.ToString(), " has an open transaction from offset ", stable.at(name),
+                                             ", which must end first"));
+    }
+    return absl::OkStatus();
+  }
+
+  void SayFindings() {
+    SayInventory(command_, link_, topics_, groups_.at_source);
+    for (const std::string& warning : groups_.warnings) command_.Say("warning", warning);
+    WarnOfUncopiedAcls(command_, link_);
+  }
+
+  // It shows that the logs have one origin. Batches can be large, so it precedes the fence, and --wait applies to each
+  // part of it. A fence of this link tells a later run that it is done.
+  absl::Status CompareCopiedBatches() {
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> open, fence_ ? fence_->Unfenced() : topics_);
+    std::erase_if(copied_, [&](const auto& entry) {
+      return link_.topics.at(entry.first.topic).fenced && !std::ranges::binary_search(open, entry.first.topic);
+    });
+    const size_t all = copied_.size();
+    while (!copied_.empty()) {
+      Offsets part;
+      while (!copied_.empty() && part.size() < kBatchesComparedAtOnce) part.insert(copied_.extract(copied_.begin()));
+      SYNOD_RETURN_IF_ERROR(Await([&] { return CompareLastBatches(command_, part); }));
+      if (command_.env.interrupted()) return absl::CancelledError("interrupted");
+      command_.Say("progress", absl::StrCat("Compared the last batches of ", all - copied_.size(), " of ",
+                                            Counted(all, "partition"), "."));
+    }
     return absl::OkStatus();
   }
 
@@ -130,70 +175,58 @@ class Promotion {
       topic->fenced = true;
       return absl::OkStatus();
     }));
+    command_.Say("progress", "Fencing the source.");
     SYNOD_RETURN_IF_ERROR(fence_->Set(true));
     command_.Say("step", "The source is fenced.");
     return absl::OkStatus();
   }
 
-  absl::Status AwaitEquality() {
-    began_at_ = moved_at_ = client::MonotonicNow();
-    for (absl::Duration told_at = -absl::InfiniteDuration();; absl::SleepFor(kPromotionPoll)) {
-      absl::Status status = Compare();
-      if (!absl::IsUnavailable(status) && !absl::IsAborted(status)) return status;
+  // Repeats `attempt` with new metadata while it is Unavailable, which says what it waits for.
+  absl::Status Await(const std::function<absl::Status()>& attempt) {
+    const absl::Duration deadline = client::MonotonicNow() + o_.wait;
+    absl::Status status = attempt();
+    for (absl::Duration told_at = -absl::InfiniteDuration(); absl::IsUnavailable(status) || absl::IsAborted(status);) {
       if (command_.env.interrupted()) return absl::CancelledError("interrupted");
       const absl::Duration now = client::MonotonicNow();
-      if (now - began_at_ > o_.wait)
+      if (now > deadline)
         return absl::UnavailableError(
             absl::StrCat("after --wait ", absl::FormatDuration(o_.wait), ": ", status.message()));
-      if (now - told_at < kPromotionProgress) continue;
-      told_at = now;
-      command_.Say("progress", absl::StrCat("Waiting: ", status.message()));
+      if (now - told_at >= kPromotionProgress) {
+        told_at = now;
+        command_.Say("progress", absl::StrCat("Waiting: ", status.message()));
+      }
+      absl::SleepFor(kPromotionPoll);
+      status = Reread();
+      if (status.ok()) status = attempt();
     }
+    return status;
   }
 
-  // Unavailable says what it waits for.
-  absl::Status Compare() {
+  absl::Status Reread() {
     SYNOD_RETURN_IF_ERROR(source_.Refresh());
     SYNOD_RETURN_IF_ERROR(local_.Refresh());
     SYNOD_ASSIGN_OR_RETURN(link_, command_.ReadLink());
-    SYNOD_RETURN_IF_ERROR(CheckTopics());
-    const std::vector<TopicPartition> partitions = PartitionsOfTopics(source_, topics_);
-    const auto still_quiet = [&] {
-      absl::Status quiet = ReadFinalEnds(partitions);
-      if (!quiet.ok()) moved_at_ = client::MonotonicNow();
-      return quiet;
-    };
-    SYNOD_RETURN_IF_ERROR(still_quiet());
+    return CheckTopics();
+  }
+
+  absl::Status Compare() {
+    SYNOD_RETURN_IF_ERROR(WatchEnds());
     SYNOD_ASSIGN_OR_RETURN(const int64_t lag, LagBehind(ends_, /*final=*/true));
     const absl::Duration now = client::MonotonicNow();
-    const auto rounded = [](absl::Duration time) { return absl::FormatDuration(absl::Ceil(time, absl::Seconds(1))); };
     if (lag > 0) {
       const double rest = static_cast<double>(lag) / static_cast<double>(std::max<int64_t>(first_lag_ - lag, 1));
       return absl::UnavailableError(
           absl::StrCat(Grouped(lag), " records are still to be copied",
-                       lag < first_lag_ ? "; about " + rounded((now - began_at_) * rest) + " left" : ""));
+                       lag < first_lag_ ? "; about " + WholeSeconds((now - began_at_) * rest) + " left" : ""));
     }
-    SYNOD_RETURN_IF_ERROR(CompareLastBatches(now + kPromotionProgress));
     if (now - moved_at_ < o_.settle)
-      return absl::UnavailableError("the source must not grow; " + rounded(moved_at_ + o_.settle - now) + " left");
-    SYNOD_RETURN_IF_ERROR(CompareGroups(ends_, /*final=*/true).status());
-    SYNOD_RETURN_IF_ERROR(CheckProducerIds(command_, partitions));
-    return still_quiet();
-  }
-
-  absl::Status CompareLastBatches(absl::Duration until) {
-    for (const auto& [partition, end] : ends_) {
-      if (compared_[partition] == end) continue;
-      if (client::MonotonicNow() > until)
-        return absl::UnavailableError(
-            absl::StrCat("comparing the last batch of partition ", compared_.size(), " of ", ends_.size()));
-      SYNOD_ASSIGN_OR_RETURN(const auto there, BatchAt(source_, partition, end - 1));
-      SYNOD_ASSIGN_OR_RETURN(const auto here, BatchAt(local_, partition, end - 1));
-      if (there && here && !cluster::IsSameBatch(*there, *here))
-        return absl::FailedPreconditionError(absl::StrCat(partition.ToString(), " has diverged at offset ", end - 1));
-      compared_[partition] = end;
-    }
-    return absl::OkStatus();
+      return absl::UnavailableError("the source must not grow; " + WholeSeconds(moved_at_ + o_.settle - now) + " left");
+    SYNOD_RETURN_IF_ERROR(CompareLastEpochs(command_, ends_));
+    SYNOD_ASSIGN_OR_RETURN(groups_, CompareGroups(command_, link_, topics_, &ends_));
+    SYNOD_RETURN_IF_ERROR(CheckProducerIds(command_, PartitionsOfTopics(source_, topics_)));
+    // No topic, partition or record may have appeared during the comparisons.
+    SYNOD_RETURN_IF_ERROR(Reread());
+    return WatchEnds();
   }
 
   // With too few replicas, records that were acknowledged by the leader alone can lie above the high watermark.
@@ -206,6 +239,14 @@ class Promotion {
     return absl::OkStatus();
   }
 
+  // The quiet time begins with the first look, and again whenever the source is not known to have been quiet.
+  absl::Status WatchEnds() {
+    const bool first = ends_.empty();
+    absl::Status quiet = ReadFinalEnds(PartitionsOfTopics(source_, topics_));
+    if (first || !quiet.ok()) moved_at_ = client::MonotonicNow();
+    return quiet;
+  }
+
   absl::Status ReadFinalEnds(const std::vector<TopicPartition>& partitions) {
     if (fence_) {
       SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> open, fence_->Unfenced());
@@ -215,11 +256,13 @@ class Promotion {
     SYNOD_ASSIGN_OR_RETURN(const Offsets stable,
                            AllOffsets(source_, partitions, kafka::kLatest, kafka::Isolation::kReadCommitted));
     SYNOD_ASSIGN_OR_RETURN(Offsets ends, AllOffsets(source_, partitions, kafka::kLatest));
-    ends_.swap(ends);
+    const Offsets before = std::exchange(ends_, std::move(ends));
     for (const TopicPartition& name : partitions) {
-      if (ends.contains(name) && ends[name] != ends_[name])
+      if (!before.empty() && !before.contains(name))
+        return absl::UnavailableError(name.ToString() + " is new at the source");
+      if (!before.empty() && before.at(name) != ends_.at(name))
         return absl::UnavailableError(name.ToString() + " still grows at the source; a super user is not fenced");
-      if (stable.at(name) < ends_[name])
+      if (stable.at(name) < ends_.at(name))
         return absl::UnavailableError(name.ToString() + " has an open transaction at the source");
     }
     return absl::OkStatus();
@@ -233,51 +276,9 @@ class Promotion {
       if (final && own.at(name) > ends.at(name))
         return absl::UnavailableError(name.ToString() + " is longer here than at the source");
       lag += std::clamp<int64_t>(ends.at(name) - own.at(name), 0, INT64_MAX - lag);
+      if (!final) copied_[name] = std::min(own.at(name), ends.at(name));
     }
     return lag;
-  }
-
-  absl::StatusOr<std::map<std::string, ReadingGroup>> SourceGroups(bool stable) {
-    SYNOD_ASSIGN_OR_RETURN(auto groups, GroupsReading(source_, cluster::LinkSelection(link_.link), topics_, stable));
-    std::vector<std::string> active;
-    for (const auto& [name, group] : groups) {
-      if (group.active) active.push_back(name);
-    }
-    if (active.empty() || o_.active_groups) return groups;
-    return absl::FailedPreconditionError("these groups have members at the source: " + SomeNames(active) +
-                                         "; stop them, or add --active-groups to let them read some records again");
-  }
-
-  // Returns the number of groups. The copies are read first, so that a commit meanwhile does not put them ahead.
-  absl::StatusOr<size_t> CompareGroups(const Offsets& ends, bool final) {
-    warnings_.clear();
-    const std::vector<TopicPartition> partitions = PartitionsOfTopics(source_, topics_);
-    SYNOD_ASSIGN_OR_RETURN(Offsets own_starts, AllOffsets(local_, partitions, kafka::kEarliest));
-    SYNOD_ASSIGN_OR_RETURN(Offsets starts, AllOffsets(source_, partitions, kafka::kEarliest));
-    SYNOD_ASSIGN_OR_RETURN(auto copies, GroupsReading(local_, cluster::LinkSelection(link_.link), topics_));
-    SYNOD_ASSIGN_OR_RETURN(const auto groups, SourceGroups(final));
-    for (const auto& [name, copy] : copies) {
-      if (!groups.contains(name)) warnings_.push_back("group " + name + " has offsets here, and none at the source");
-    }
-    for (const auto& [name, group] : groups) {
-      const ReadingGroup& copy = copies[name];
-      for (const auto& [partition, committed] : group.offsets) {
-        if (!ends.contains(partition)) continue;
-        const int64_t own = copy.offsets.contains(partition) ? copy.offsets.at(partition) : -1;
-        const int64_t next = std::max(own, own_starts[partition]);
-        const bool skips = next > std::max(committed, starts[partition]);
-        if (!skips && (!final || own >= std::min(committed, ends.at(partition)))) continue;
-        const std::string difference =
-            absl::StrCat("group ", name, " continues at offset ", skips ? next : own, " of ", partition.ToString(),
-                         " here, and at ", committed, " at the source");
-        if (skips && !copy.active && !o_.force)
-          return absl::FailedPreconditionError(difference +
-                                               "; reset it here, or add --force to let it skip the records between");
-        if (!skips && !copy.active && (!group.active || own < 0)) return absl::UnavailableError(difference);
-        warnings_.push_back(difference);
-      }
-    }
-    return groups.size();
   }
 
   LinkCommand& command_;
@@ -287,10 +288,10 @@ class Promotion {
   const std::vector<std::string> topics_;  // sorted
   std::optional<SourceFence> fence_;
   int64_t first_lag_ = 0;
-  Offsets ends_;      // at the source
-  Offsets compared_;  // the ends at which the last batches were equal
+  Offsets copied_;  // the ends that both clusters had before the fence
+  Offsets ends_;    // at the source, behind the fence
   absl::Duration began_at_, moved_at_;
-  std::vector<std::string> warnings_;
+  ComparedGroups groups_;
 };
 
 }  // namespace

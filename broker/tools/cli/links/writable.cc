@@ -1,6 +1,8 @@
 #include "broker/tools/cli/links/writable.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -25,7 +27,7 @@ void WarnOfCopiedFences(LinkCommand& command, const std::vector<std::string>& to
   }
   if (fenced.empty()) return;
   command.Say("warning", "an ACL here denies Write to User:* on " + SomeNames(fenced) +
-                             "; remove it with `synod acl`, and also at the source while a link copies its ACLs");
+                             "; remove it with `synod topic acl`, and also at the source while a link copies its ACLs");
 }
 
 }  // namespace
@@ -50,6 +52,8 @@ absl::Status CheckProducerIds(LinkCommand& command, const std::vector<TopicParti
 
 absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends,
                           const std::optional<cluster::Loss>& loss) {
+  // All at once. A topic's entry is used once, so they are read again after a conflict.
+  std::map<std::string, client::ListEntry> configs;
   const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
     if (loss.has_value() && topic->name == topics.front()) AddAcceptedLoss(*loss, more);
     topic->promoted = true;
@@ -58,11 +62,16 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
       topic->partitions[end->first.partition].promoted_at = end->second;
     if (topic->since_ms > 0) return absl::OkStatus();
     // An attached topic may still have the fence from its time as a source.
-    const std::string path = cluster::TopicConfigPath(topic->name);
-    SYNOD_ASSIGN_OR_RETURN(const auto node, command.store.Get(path));
-    auto settings = cluster::SalvageConfig(node.has_value() ? node->data.value_or("") : "");
+    if (!configs.contains(topic->name)) {
+      SYNOD_ASSIGN_OR_RETURN(const auto nodes, command.store.Children("/config/topics"));
+      for (const std::string& name : topics) configs[name] = {};
+      for (const client::ListEntry& node : nodes) configs[node.name] = node;
+    }
+    const client::ListEntry node = std::move(configs.extract(topic->name).mapped());
+    auto settings = cluster::SalvageConfig(node.data.value_or(""));
     if (settings.erase(broker::kReadOnlySetting) > 0)
-      more->push_back(client::Operation::Set(path, cluster::EncodeConfig(settings), node->stat.version));
+      more->push_back(client::Operation::Set(cluster::TopicConfigPath(topic->name), cluster::EncodeConfig(settings),
+                                             node.stat->version));
     return absl::OkStatus();
   };
   const bool whole = command.options.topics.empty();
