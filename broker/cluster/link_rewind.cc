@@ -23,8 +23,9 @@ RewindPlan PlanRewind(const ComparedLogs& logs) {
   } else if (agreed == 0 || (agreed > 0 && logs.share_a_batch)) {
     plan.cut = agreed;
     plan.lost_from = std::max(agreed, logs.start);
-    const bool outdated =
-        agreed > logs.start && MayMissTombstone(agreed, logs.tombstones_from, logs.behind_ms, logs.tombstone_ms);
+    // If the source does not say what it has removed, the leader judges by the gaps that it meets.
+    const bool outdated = agreed > logs.start && logs.tombstones_from >= 0 &&
+                          MayMissTombstone(agreed, logs.tombstones_from, logs.behind_ms, logs.tombstone_ms);
     if (!outdated) plan.action = agreed < end ? Action::kCut : Action::kKeep;
   } else if (agreed > 0) {
     plan.lost_from = std::clamp(agreed, logs.start, end);

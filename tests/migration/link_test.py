@@ -97,11 +97,12 @@ def test_failover_and_return(sites):
     assert east.synod(*shown).split()[:2] == ["only-east-1", "only-east-2"]
     east.synod("link", "rewind", "west", *from_west, "--execute")
     wait_for_copy(west, east, "orders")
-    assert offset_of(east, "billing", "orders") == "10"
+    assert offset_of(east, "billing", "orders") == "4"
     wait(lambda: "rewind_offset" not in east.synod("get", linked_znode(east)), "the permit is used up")
     wait(lambda: "orders-0-truncated" in east.synod("topic", "quarantine"), "the cut records are kept")
 
     east.wait_healthy("west", 1)
+    east.synod("consume", "orders", "--group", "billing", "--count", 6)
     assert "billing continues at offset 10 of orders-0 here, and at 4" in east.synod("link", "promote", "west", *from_west, code=1)
     east.synod("link", "promote", "west", *from_west, "--settle", "200ms", "--execute", "--force")
     refuses_records(west, "orders")

@@ -1,116 +1,180 @@
-// link rewind: finds where diverged partitions part from the source, and permits their leaders to truncate there (C3).
+// link rewind: lists the records that the source lacks, and permits the leaders to cut them or to copy again (C3).
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "broker/tools/cli/kafka_groups.h"
+#include "broker/cluster/features.h"
+#include "broker/tools/cli/backup/restore_groups.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
+#include "broker/tools/cli/links/rewind_survey.h"
 
 namespace synod::cli {
 namespace {
 
 namespace cluster = broker::cluster;
+using RewindAction = cluster::RewindPlan::Action;
 
-struct LogCut {
-  int64_t offset = 0;
-  cluster::LogPosition end;  // of the local log
-};
-
-// nullopt: nothing shows that the logs have a common beginning.
-absl::StatusOr<std::optional<LogCut>> FindCut(LinkCommand& command, const TopicPartition& name) {
-  constexpr int kRoundsMax = 1000;
-  SYNOD_ASSIGN_OR_RETURN(const cluster::LogPosition end,
-                         EndOfLeaderEpoch(*command.local, name, broker::LeaderEpoch(INT32_MAX)));
-  // As a follower does: each side names the end of the latest epoch that the other may have too.
-  cluster::LogPosition here = end, there;
-  int64_t cut = end.offset;
-  for (int round = 0; round < kRoundsMax && here.epoch != there.epoch && cut > 0; ++round) {
-    SYNOD_ASSIGN_OR_RETURN(there, EndOfLeaderEpoch(*command.source, name, here.epoch));
-    SYNOD_ASSIGN_OR_RETURN(here, EndOfLeaderEpoch(*command.local, name, there.epoch));
-    cut = std::min({cut, there.offset, here.offset});
+// Says why the others are left out.
+std::vector<std::string> TopicsToRewind(LinkCommand& command, const StoredLink& link,
+                                        const std::vector<std::string>& selected) {
+  const auto& there = command.source->metadata().topics;
+  std::vector<std::string> topics, excluded, gone;
+  for (const std::string& name : selected) {
+    const bool is_gone = !there.contains(name) || link.topics.at(name).IsReplacedBy(IdOfTopic(there.at(name)));
+    (link.topics.at(name).excluded ? excluded : is_gone ? gone : topics).push_back(name);
   }
-  SYNOD_ASSIGN_OR_RETURN(const auto theirs, BatchAt(*command.source, name, cut - 1));
-  SYNOD_ASSIGN_OR_RETURN(const auto ours, BatchAt(*command.local, name, cut - 1));
-  const bool proven =
-      cut == 0 || (theirs && ours && cluster::IsSameBatch(*theirs, *ours) && ours->next_offset() == cut);
-  return proven ? std::optional(LogCut{cut, end}) : std::nullopt;
+  if (!excluded.empty()) command.Say("note", "these topics are excluded, and stay as they are: " + SomeNames(excluded));
+  if (!gone.empty())
+    command.Say("note", "the source has deleted these topics, which stay as they are: " + SomeNames(gone));
+  return topics;
 }
 
-// Otherwise the groups would skip the source's records at those offsets.
-absl::Status LowerGroupOffsets(LinkCommand& command, const std::vector<std::string>& topics,
-                               const std::map<TopicPartition, LogCut>& cuts) {
-  SYNOD_ASSIGN_OR_RETURN(const auto groups,
+void SayWhatOnlyThisClusterHas(LinkCommand& command, const StoredLink& link, const std::vector<std::string>& topics) {
+  const auto &here = command.local->metadata().topics, &there = command.source->metadata().topics;
+  for (const std::string& name : topics) {
+    if (!here.contains(name) || here.at(name).partitions.size() <= there.at(name).partitions.size()) continue;
+    command.Say("warning", absl::StrCat("topic ", name,
+                                        " has more partitions here, which report a fault until you run "
+                                        "`synod topic alter ",
+                                        name, " --partitions ", here.at(name).partitions.size(), "` at the source"));
+  }
+  const cluster::LinkSelection selection(link.link);
+  std::vector<std::string> own;
+  for (const auto& [name, topic] : here) {
+    if (selection.HasTopic(name) && !link.topics.contains(name) && !there.contains(name)) own.push_back(name);
+  }
+  if (!own.empty() && command.options.topics.empty())
+    command.Say("note",
+                "only this cluster has these topics, which keep their records and stay writable: " + SomeNames(own));
+}
+
+// Empty: it keeps the records below the cut, as far as its leader can tell.
+std::string WhyCopiedAgain(const SurveyedPartition& partition) {
+  const cluster::RewindPlan& plan = partition.plan;
+  if (plan.action != RewindAction::kCopyAgain) {
+    int64_t stable = plan.cut;
+    for (const auto& [producer, first] : partition.undone) stable = std::min(stable, first);
+    const bool reaches = plan.cut > partition.logs.start && partition.compacted_offset > stable;
+    return plan.action == RewindAction::kCut && reaches ? "compaction has used records that the source lacks" : "";
+  }
+  if (partition.logs.source_start < 0) return "the source has no such partition";
+  if (plan.cut < 0) return "it has no batch in common with the source";
+  return "it is stale: the source may have removed tombstones that it lacks";
+}
+
+void SayPlanOf(LinkCommand& command, const TopicPartition& name, const SurveyedPartition& partition) {
+  const cluster::RewindPlan& plan = partition.plan;
+  const auto say = [&](const auto&... words) { command.Say("plan", absl::StrCat(name.ToString(), ": ", words...)); };
+  const auto printing = [&name](int64_t from) {
+    return absl::StrCat("; `synod consume ", name.topic, " --partition ", name.partition, " --from ", from,
+                        " --until-end` prints them");
+  };
+  if (plan.lost_from < plan.end.offset)
+    say("only this cluster has offsets ", plan.lost_from, " to ", plan.end.offset - 1, printing(plan.lost_from));
+  if (plan.cut < 0 && partition.logs.start < plan.lost_from)
+    say("it cannot be known whether the source has had offsets ", partition.logs.start, " to ", plan.lost_from - 1,
+        printing(partition.logs.start));
+  for (const auto& [producer, first] : partition.undone)
+    say("only this cluster has committed the records of producer ", producer, " in offsets ", first, " to ",
+        plan.cut - 1, printing(first));
+  if (!partition.undone_is_exact)
+    say("it cannot be known which transactions that were open at offset ", plan.cut,
+        " only this cluster has committed");
+  if (const std::string why = WhyCopiedAgain(partition); !why.empty()) {
+    say("it is set aside whole and copied again, because ", why);
+  } else if (plan.action == RewindAction::kCut && partition.logs.tombstone_ms >= 0) {
+    say("a replica whose compaction has used these records is set aside whole and copied again");
+  }
+}
+
+// Where a group here must resume so that it skips none of the source's records.
+int64_t SafeOffset(const SurveyedPartition& partition, std::optional<int64_t> at_source) {
+  return partition.plan.cut >= 0 ? partition.plan.cut : at_source.value_or(partition.logs.source_start);
+}
+
+absl::StatusOr<RestoredGroups> GroupsToSetBack(LinkCommand& command, const StoredLink& link,
+                                               const std::vector<std::string>& topics, const RewindSurvey& survey) {
+  SYNOD_ASSIGN_OR_RETURN(const ReadingGroups ours,
                          GroupsReading(*command.local, cluster::LinkSelection({.groups = "(?s).*"}), topics));
-  std::map<std::string, Offsets> lowered;
-  for (const auto& [name, group] : groups) {
+  SYNOD_ASSIGN_OR_RETURN(ReadingGroups theirs,
+                         GroupsReading(*command.source, cluster::LinkSelection(link.link), topics));
+  RestoredGroups lowered;
+  for (const auto& [name, group] : ours) {
+    const Offsets& source = theirs[name].offsets;
     for (const auto& [partition, offset] : group.offsets) {
-      if (!cuts.contains(partition) || offset <= cuts.at(partition).offset) continue;
-      if (group.active)
+      const auto at_source = source.contains(partition) ? std::optional(source.at(partition)) : std::nullopt;
+      const bool changes = survey.contains(partition) && survey.at(partition).plan.action != RewindAction::kKeep;
+      int64_t wanted = changes ? std::min(offset, SafeOffset(survey.at(partition), at_source)) : offset;
+      if (wanted < offset && group.active)
         return absl::FailedPreconditionError("group " + name +
                                              " has read records that are to be cut; stop its members first");
-      lowered[name][partition] = cuts.at(partition).offset;
+      // What it made of the records that it read after the source's offset may be among those that are cut.
+      if (!group.active && link.topics.at(partition.topic).since_ms == 0)
+        wanted = std::min(wanted, at_source.value_or(wanted));
+      if (wanted < offset) lowered[name][partition].offset = wanted;
     }
   }
-  for (const auto& [name, offsets] : lowered) {
-    command.Say("plan", absl::StrCat("Group ", name, " goes back to the cut in ", offsets.size(), " partitions."));
-    if (command.options.execute) SYNOD_RETURN_IF_ERROR(CommitOffsets(*command.local, name, offsets));
+  return lowered;
+}
+
+absl::Status WriteRewindPermits(LinkCommand& command, const RewindSurvey& survey) {
+  std::map<std::string, std::map<int32_t, cluster::RewindPlan>> plans;
+  std::vector<std::string> topics;
+  for (const auto& [name, partition] : survey) {
+    if (!plans.contains(name.topic)) topics.push_back(name.topic);
+    plans[name.topic][name.partition] = partition.plan;
   }
-  return absl::OkStatus();
+  return command.store.Change(command.options.name, topics, [&](StoredLink::Topic* topic, auto*) {
+    int32_t highest = 0;
+    for (const auto& [index, partition] : command.local->metadata().topics.at(topic->name).partitions)
+      highest = std::max(highest, partition.leader_epoch);
+    return cluster::PermitRewind(plans.at(topic->name), broker::LeaderEpoch(highest), topic);
+  });
 }
 
 }  // namespace
 
 absl::Status RewindLink(LinkCommand& command) {
   SYNOD_ASSIGN_OR_RETURN(const StoredLink link, command.ReadLink());
+  if (link.link.paused && command.options.execute)
+    return absl::FailedPreconditionError("link " + link.name + " is paused; run `synod link resume` first");
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> selected, link.Select(command.options.topics));
-  std::map<TopicPartition, LogCut> cuts;
-  std::vector<std::string> topics, unrelated;
-  for (const TopicPartition& name : PartitionsOfTopics(*command.local, selected)) {
-    const StoredLink::Topic& topic = link.topics.at(name.topic);
-    const kafka::Metadata& source = command.source->metadata();
-    if (source.Find(name) == nullptr || topic.IsReplacedBy(IdOfTopic(source.topics.at(name.topic)))) continue;
-    const auto diverged = [&name](const cluster::LinkFault& fault) {
-      return fault.reason == cluster::kLinkDiverged && fault.topic == name.topic && fault.partition == name.partition;
-    };
-    if (!topic.partition(name.partition).unconfirmed && std::ranges::none_of(link.report.faults, diverged)) continue;
-    SYNOD_ASSIGN_OR_RETURN(const std::optional<LogCut> cut, FindCut(command, name));
-    if (!cut.has_value()) unrelated.push_back(name.ToString());
-    if (!cut.has_value() || cut->offset == cut->end.offset) continue;
-    cuts[name] = *cut;
-    if (topics.empty() || topics.back() != name.topic) topics.push_back(name.topic);
-    command.Say("plan", absl::StrCat(name.ToString(), ": only this cluster has offsets ", cut->offset, " to ",
-                                     cut->end.offset - 1, "; `synod consume ", name.topic, " --partition ",
-                                     name.partition, " --from ", cut->offset, " --until-end` prints them"));
+  SYNOD_ASSIGN_OR_RETURN(const bool can_copy_again, command.store.HasFeature(cluster::kLinkChangesFeature));
+  const std::vector<std::string> topics = TopicsToRewind(command, link, selected);
+  SYNOD_ASSIGN_OR_RETURN(RewindSurvey survey,
+                         SurveyForRewind(command, link, PartitionsOfTopics(*command.local, topics)));
+  std::vector<std::string> unsupported;
+  bool changes = false;
+  for (auto entry = survey.begin(); entry != survey.end();) {
+    const auto& [name, partition] = *entry;
+    SayPlanOf(command, name, partition);
+    const bool keeps = partition.plan.action == RewindAction::kKeep;
+    const bool is_plain_cut = partition.plan.action == RewindAction::kCut && partition.logs.tombstone_ms < 0;
+    const bool waits = !can_copy_again && !keeps && !is_plain_cut;
+    if (waits) unsupported.push_back(name.ToString());
+    changes |= !keeps && !waits;
+    entry = waits || (keeps && partition.logs.source_start < 0) ? survey.erase(entry) : std::next(entry);
   }
-  if (!cuts.empty()) SYNOD_RETURN_IF_ERROR(LowerGroupOffsets(command, topics, cuts));
-  const auto permit = [&](StoredLink::Topic* topic, auto*) -> absl::Status {
-    if (topic->promoted) return absl::FailedPreconditionError("topic " + topic->name + " was promoted meanwhile");
-    for (const auto& [index, partition] : command.local->metadata().topics.at(topic->name).partitions) {
-      topic->epoch_floor = std::max(topic->epoch_floor, broker::LeaderEpoch(partition.leader_epoch));
-      if (const auto cut = cuts.find({topic->name, index}); cut != cuts.end())
-        topic->partitions[index] = {.current_ms = topic->partition(index).current_ms,
-                                    .rewind_epoch = cut->second.end.epoch,
-                                    .rewind_offset = cut->second.offset};
-    }
-    if (topic->epoch_floor > cluster::kSourceEpochMax)
-      return absl::FailedPreconditionError("topic " + topic->name +
-                                           " has used up its leader epochs; use `synod link failover` for it");
-    topic->epoch_floor = topic->epoch_floor + cluster::kLinkEpochGap;
-    return absl::OkStatus();
-  };
-  if (cuts.empty()) {
-    if (unrelated.empty()) command.Say("done", "No partition has records that the source lacks.");
-  } else if (command.options.execute) {
-    SYNOD_RETURN_IF_ERROR(command.store.Change(link.name, topics, permit));
-    command.Say("done",
-                "The brokers now move these records to quarantine (`synod topic quarantine`), and follow the source.");
-  } else {
-    command.Say("plan", "Nothing was changed; add --execute to cut these records.");
+  SYNOD_ASSIGN_OR_RETURN(const RestoredGroups groups, GroupsToSetBack(command, link, topics, survey));
+  for (const auto& [name, offsets] : groups)
+    command.Say("plan", absl::StrCat("Group ", name, " goes back in ", offsets.size(), " partitions."));
+  SayWhatOnlyThisClusterHas(command, link, topics);
+  if (!changes && unsupported.empty()) command.Say("done", "No partition has records that the source lacks.");
+  if (command.options.execute) {
+    // The groups first: a second run no longer finds the cuts.
+    if (!groups.empty()) SYNOD_RETURN_IF_ERROR(CommitRestoredGroups(*command.local, groups));
+    if (!survey.empty()) SYNOD_RETURN_IF_ERROR(WriteRewindPermits(command, survey));
+    if (changes)
+      command.Say(
+          "done",
+          "The brokers now move these records to quarantine (`synod topic quarantine`), and follow the source.");
+  } else if (!survey.empty() || !groups.empty()) {
+    command.Say("plan", "Nothing was changed; add --execute to follow the source.");
   }
-  if (unrelated.empty()) return absl::OkStatus();
-  return absl::FailedPreconditionError("no batch in common with the source was found in " + SomeNames(unrelated) +
-                                       "; save what you need, and delete the topic here to have it copied again");
+  if (unsupported.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError("rewinding " + SomeNames(unsupported) +
+                                       " needs the feature link.changes; upgrade all brokers, and run this again");
 }
 
 }  // namespace synod::cli
