@@ -46,8 +46,10 @@ SeenGroup ReadSeenGroup(ByteReader* in) {
 
 }  // namespace
 
-std::string_view MarkOfOffset(std::string_view text) {
-  return text.substr(0, std::min(text.find_first_not_of('0'), text.size() - 1));
+std::string_view MarkOfOffset(std::string_view details) {
+  std::string_view digits = details.substr(0, details.find(' '));
+  if (digits.starts_with('-')) digits.remove_prefix(1);
+  return digits.substr(0, std::min(digits.find_first_not_of('0'), digits.size() - 1));
 }
 
 std::string_view NameOf(SeenOffset::Reason reason) {

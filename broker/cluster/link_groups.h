@@ -14,9 +14,10 @@
 
 namespace synod::broker::cluster {
 
-// They precede the number in an offset's znode. Release 0.4 reads the same number, and writes none.
+// Leading zeros of the leader epoch in the znode "P.metadata". Release 0.4 reads the same epoch, and may commit without
+// rewriting that znode, so the link's mark counts only if "P" has the same mzxid.
 inline constexpr std::string_view kCopiedOffsetMark = "0", kLocalOffsetMark = "00";
-std::string_view MarkOfOffset(std::string_view text);
+std::string_view MarkOfOffset(std::string_view details);
 
 struct SeenOffset {
   enum class Reason : uint8_t {

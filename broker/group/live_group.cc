@@ -6,6 +6,7 @@
 
 #include "broker/access/principal.h"
 #include "broker/cluster/kept_offsets.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/consumer/conversion.h"
@@ -72,6 +73,17 @@ ErrorCode CheckAbsent(const Offsets& offsets, const TopicPartition& name) {
   const bool absent =
       offsets.Find(name.topic, name.partition) == nullptr && offsets.pending().ProducersUpTo(name, INT64_MAX).empty();
   return absent ? ErrorCode::kNone : ErrorCode::kOperationNotAttempted;
+}
+
+// Whether a link may write this offset (C6). By writing an equal one of unknown origin, it makes that its own.
+bool TakesCopy(const Offsets& offsets, const std::string& topic, const Commit::Partition& copy) {
+  // A plain commit would delete the pending offset.
+  if (offsets.pending().Has({topic, copy.partition})) return false;
+  const CommittedOffset* const own = offsets.Find(topic, copy.partition);
+  if (own == nullptr || own->offset < copy.value.offset) return true;
+  if (own->offset == copy.value.offset)
+    return own->origin == CommittedOffset::Origin::kUnknown && own->metadata == copy.value.metadata;
+  return own->origin == CommittedOffset::Origin::kLink && copy.certain_at_source < own->offset;
 }
 
 std::string UserOrAnonymous(const std::string& principal) { return principal.empty() ? access::kAnonymous : principal; }
@@ -215,9 +227,7 @@ void LiveGroup::CommitOffsets(Commit commit, CommitReply reply) {
         partition.error = open_writes_ > 0 ? ErrorCode::kCoordinatorLoadInProgress
                                            : CheckAbsent(offsets_, {topic.name, partition.partition});
       }
-      if (!commit.copied) continue;
-      const CommittedOffset* const own = offsets_.Find(topic.name, partition.partition);
-      if (open_writes_ > 0 || (own != nullptr && own->offset >= partition.value.offset))
+      if (commit.copied && (open_writes_ > 0 || !TakesCopy(offsets_, topic.name, partition)))
         partition.error = ErrorCode::kOperationNotAttempted;
     }
   }
@@ -269,6 +279,11 @@ void LiveGroup::StageOffset(const OpenCommit& open, const Commit::Topic& topic, 
     writes->push_back(offsets_.pending().Remove({topic.name, partition->partition}, open.producer_id));
   } else {
     partition->value.commit_ms = world_->clock->WallMillis();
+    if (open.commit.copied) {
+      partition->value.origin = CommittedOffset::Origin::kLink;
+    } else if (world_->image->links().Following(topic.id) != nullptr) {
+      partition->value.origin = CommittedOffset::Origin::kLocal;
+    }
     offsets_.Stage(topic, partition, writes);
   }
 }

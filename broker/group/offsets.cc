@@ -61,7 +61,8 @@ void Offsets::Stage(const Commit::Topic& topic, Commit::Partition* partition, st
   writes->push_back(Write::Put(OffsetPath(known.path, partition->partition), absl::StrCat(value.offset)));
   Partition& before = known.partitions[partition->partition];
   partition->wrote_details = before.open_details > 0 || before.value.leader_epoch != value.leader_epoch ||
-                             before.value.metadata != value.metadata;
+                             before.value.metadata != value.metadata || before.value.origin != value.origin ||
+                             value.origin == CommittedOffset::Origin::kLink;
   if (partition->wrote_details) {
     ++before.open_details;
     writes->push_back(Write::Put(DetailsPath(known.path, partition->partition), EncodeDetails(value)));
@@ -160,6 +161,7 @@ void Offsets::Load(const std::string& topic, const TopicId& id, const Children& 
   known.id = id;
   known.path = absl::StrCat(offsets_path_, "/", topic);
   known.znode = Topic::Znode::kThere;
+  std::map<int32_t, int64_t> offset_zxids, details_zxids;
   for (const auto& [name, value] : children) {
     std::string_view number = name;
     const bool is_details = number.ends_with(kDetailsSuffix);
@@ -167,6 +169,7 @@ void Offsets::Load(const std::string& topic, const TopicId& id, const Children& 
     int32_t partition = 0;
     if (!ParseNumber(number, &partition) || partition < 0) continue;
     Partition& read = known.partitions[partition];
+    (is_details ? details_zxids : offset_zxids)[partition] = value.mzxid;
     if (is_details) {
       DecodeDetails(value.data, &read.value);  // damaged by hand: as if it were not there
     } else if (int64_t offset = 0; ParseNumber(std::string_view(value.data), &offset)) {
@@ -174,6 +177,10 @@ void Offsets::Load(const std::string& topic, const TopicId& id, const Children& 
       read.value.commit_ms = value.mtime_ms;
       if (!std::exchange(read.committed, true)) ++size_;  // "1" and "01" name one partition
     }
+  }
+  for (auto& [partition, read] : known.partitions) {
+    if (read.value.origin == CommittedOffset::Origin::kLink && offset_zxids[partition] != details_zxids[partition])
+      read.value.origin = CommittedOffset::Origin::kUnknown;
   }
 }
 
@@ -217,7 +224,8 @@ uint64_t Offsets::StoredBytes() const {
     bytes += kZnodeBytes + name.size();
     for (const auto& [number, partition] : topic.partitions) {
       const CommittedOffset& value = partition.value;
-      const bool has_details = partition.open_details > 0 || value.leader_epoch != -1 || !value.metadata.empty();
+      const bool has_details = partition.open_details > 0 || value.leader_epoch != -1 || !value.metadata.empty() ||
+                               value.origin != CommittedOffset::Origin::kUnknown;
       bytes += (has_details ? 2 : 1) * kZnodeBytes + value.metadata.size();
     }
   }

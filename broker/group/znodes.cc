@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/link_groups.h"
 #include "coordinator/base/bytes.h"
 
 namespace synod::broker::group {
@@ -18,15 +19,23 @@ constexpr uint8_t kVersion = 1;
 }  // namespace
 
 std::string EncodeDetails(const CommittedOffset& value) {
-  return absl::StrCat(value.leader_epoch, " ", value.metadata);
+  using Origin = CommittedOffset::Origin;
+  std::string text = absl::StrCat(value.leader_epoch, " ", value.metadata);
+  if (value.origin == Origin::kUnknown) return text;
+  text.insert(value.leader_epoch < 0 ? 1 : 0,
+              value.origin == Origin::kLink ? cluster::kCopiedOffsetMark : cluster::kLocalOffsetMark);
+  return text;
 }
 
 bool DecodeDetails(std::string_view data, CommittedOffset* value) {
+  using Origin = CommittedOffset::Origin;
   const size_t space = data.find(' ');
   int32_t epoch = 0;
   if (space == std::string_view::npos || !absl::SimpleAtoi(absl::string_view(data.data(), space), &epoch)) return false;
   value->leader_epoch = epoch;
   value->metadata = data.substr(space + 1);
+  const std::string_view mark = cluster::MarkOfOffset(data);
+  value->origin = mark.empty() ? Origin::kUnknown : mark == cluster::kCopiedOffsetMark ? Origin::kLink : Origin::kLocal;
   return true;
 }
 

@@ -46,6 +46,27 @@ absl::StatusOr<std::optional<client::NodeValue>> ClusterZnodes::Get(std::string_
   return ClusterZnodeStatus(node.error(), path);
 }
 
+absl::StatusOr<std::vector<client::ReadResult>> ClusterZnodes::GetAll(const std::vector<std::string>& paths) {
+  constexpr size_t kReadsMax = 1000, kPathBytesMax = 512 << 10;  // of one request
+  std::vector<client::ReadResult> values;
+  while (values.size() < paths.size()) {
+    std::vector<client::ReadOperation> reads;
+    for (size_t i = values.size(), bytes = 0; i < paths.size() && reads.size() < kReadsMax && bytes < kPathBytesMax;
+         ++i) {
+      bytes += paths[i].size();
+      reads.push_back(client::ReadOperation::Get(paths[i]));
+    }
+    const auto read = client_.MultiRead(std::move(reads), client::ReadStrength::kLinearizable);
+    if (!read.ok()) return ClusterZnodeStatus(read.error(), paths[values.size()]);
+    for (const client::ReadResult& node : read->results) {
+      if (node.error != client::ErrorCode::kOk && node.error != client::ErrorCode::kNoNode)
+        return ClusterZnodeStatus({node.error}, paths[values.size()]);
+      values.push_back(node);
+    }
+  }
+  return values;
+}
+
 absl::Status ClusterZnodes::Commit(std::vector<client::Operation> operations, const std::string& subject) {
   const auto acl = ClusterAcl::Read(client_);
   if (!acl.ok()) return ClusterZnodeStatus(acl.error(), client::kAclOwnerPath);

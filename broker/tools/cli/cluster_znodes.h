@@ -18,6 +18,8 @@ class ClusterZnodes {
 
   // nullopt: there is no such znode.
   absl::StatusOr<std::optional<client::NodeValue>> Get(std::string_view path);
+  // Many small znodes in few round trips. One that is missing has no Stat.
+  absl::StatusOr<std::vector<client::ReadResult>> GetAll(const std::vector<std::string>& paths);
   // With their data and Stat; none if there is no such znode.
   absl::StatusOr<std::vector<client::ListEntry>> Children(std::string_view path);
   // One multi, whose new znodes get the brokers' ACL. Aborted: somebody else has changed `subject`.
