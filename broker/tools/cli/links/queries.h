@@ -35,17 +35,6 @@ using LogPositions = std::map<TopicPartition, broker::cluster::LogPosition>;
 // -1: there is none.
 absl::StatusOr<LogPositions> EndsOfLeaderEpochs(BrokerConnections& brokers, const LeaderEpochs& epochs);
 
-// The same for one partition.
-inline FoundBatch BatchAt(BrokerConnections& brokers, const TopicPartition& partition, int64_t offset) {
-  return BatchesAt(brokers, {{partition, offset}}).at(partition);
-}
-inline absl::StatusOr<broker::cluster::LogPosition> EndOfLeaderEpoch(BrokerConnections& brokers,
-                                                                     const TopicPartition& partition,
-                                                                     broker::LeaderEpoch epoch) {
-  SYNOD_ASSIGN_OR_RETURN(const LogPositions ends, EndsOfLeaderEpochs(brokers, {{partition, epoch}}));
-  return ends.at(partition);
-}
-
 struct PartitionProducer {
   TopicPartition partition;
   int64_t id = -1;
