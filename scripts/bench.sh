@@ -28,6 +28,8 @@
 #       measures the console's pages in Chromium, and the latency of the ensemble's writes during a search of a topic
 #   scripts/bench.sh links [--rows LIST] [--megabytes N] [--rounds N] [--help]
 #       compares a link's first copy from Apache Kafka with MirrorMaker's, and measures its lag and idle cost
+#   scripts/bench.sh distant_links [--topics N] [--partitions N] [--groups N] [--round-trip MS] [--help]
+#       measures how soon a commit at a distant source arrives, and the time of a promotion behind its fence
 #   scripts/bench.sh topic_backup [--rows LIST] [--megabytes N] [--partitions N] [--baseline PROGRAM] [--help]
 #       compares a backup of a topic with a consumer and a restore with a producer, also encrypted; measures their memory, their effect on latency, and their time with a slow bucket
 # Set SYNOD_BIN_DIR to use the programs in that directory instead of building them.
@@ -39,7 +41,7 @@ case "${1:-}" in
   etcd) programs=(synod-coordinator grpc_load) ;;
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver slow_sync) ;;
   console) programs=(synod-coordinator synod-broker) ;;
-  links) programs=(synod-coordinator synod-broker synod) ;;
+  links | distant_links) programs=(synod-coordinator synod-broker synod) ;;
   topic_backup) programs=(synod-coordinator synod-broker synod kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
   tls | threads) programs=(synod-coordinator synod-broker synod zookeeper_load kafka_load) ;;
@@ -59,7 +61,7 @@ if [[ -z $bin ]]; then
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
 fi
-if [[ $which == disks || $which == console || $which == links || $which == topic_backup ]]; then  # they share their clusters with the tests
+if [[ $which == disks || $which == console || $which == *links || $which == topic_backup ]]; then  # they share their clusters with the tests
   SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec /usr/bin/python3 -B "scripts/bench/$which.py" "$@"
 fi
 python=python3
