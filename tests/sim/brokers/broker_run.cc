@@ -122,6 +122,7 @@ class Cluster {
     if (!linked && restores_ == nullptr && options.seed % 7 != 0 && options.seed % 3 == 2)
       outage_ = std::make_unique<ClusterOutage>(parts_, &facts_);
     if (linked) {
+      judge_.AllowSetBack(SecondSite::kResetGroupPath);
       second_site_ = std::make_unique<SecondSite>(SecondSite::Parts{options.seed,
                                                                     &world_,
                                                                     &network_,
@@ -409,6 +410,7 @@ RunResult RunBrokers(const RunOptions& options) {
 }
 
 RunResult RunLinkedClusters(const RunOptions& options) {
+  if (options.seed % kLossSeedStride == 0) return RunWithLosses(options, /*linked=*/true);
   return Cluster(options, /*hide_restores=*/false, /*linked=*/true).Run();
 }
 

@@ -140,7 +140,8 @@ TEST(BrokerSeeds, C1ToC9ALinkedClusterHasAnExactCopy) {
   spdlog::set_level(spdlog::level::off);
   RunCounts total;
   const uint64_t seeds = Seeds() / 5;
-  for (uint64_t seed = 1; seed <= seeds; ++seed) {
+  for (uint64_t seed = 1; seed <= seeds * 4; ++seed) {
+    if (seed > seeds && seed % kLossSeedStride != 0) continue;  // those are short
     const RunResult result = RunApart(RunLinkedClusters, {seed});
     for (const auto& [name, count] : result.counts) total[name] += count;
     EXPECT_EQ(result.failure, "") << "replay: scripts/sim.sh --links --seed " << seed;
@@ -148,9 +149,10 @@ TEST(BrokerSeeds, C1ToC9ALinkedClusterHasAnExactCopy) {
   EXPECT_GT(total["copied batches compared"], 0u);
   if (seeds < 20) return;
   for (const std::string must :
-       {"offsets copied", "copies that started over", "failovers", "partitions rewound", "topics copied again",
-        "sources gone", "copied transactions aborted", "responses cut", "cuts between the sites", "restores",
-        "second site: restores", "second site: power cuts"}) {
+       {"offsets copied", "copies that started over", "failovers", "partitions rewound", "partitions copied again",
+        "rewinds after a loss at the source", "recreated topics copied", "offsets that followed downwards",
+        "slow responses", "links paused", "sources gone", "copied transactions aborted", "responses cut",
+        "cuts between the sites", "restores", "second site: restores", "second site: power cuts"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }

@@ -154,7 +154,8 @@ void ClusterJudge::SeeOffset(const ZnodeChange& change) {
   const auto offset = broker::cluster::DecodeNumber(*change.data);
   ++offsets_written_;
   int64_t& last = committed_[change.path];
-  if (*offset < last) Violated(absl::StrCat(change.path, " went back from ", last, " to ", *offset));
+  if (*offset < last && !(set_back_ && change.path.starts_with(*set_back_)))
+    Violated(absl::StrCat(change.path, " went back from ", last, " to ", *offset));
   last = *offset;
   ever_committed_[change.path] = std::max(ever_committed_[change.path], last);
 }

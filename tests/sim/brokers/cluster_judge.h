@@ -49,6 +49,8 @@ class ClusterJudge {
   void OnRestore(const std::vector<broker::cluster::ZnodeChange>& nodes);
   // The ISR may lack acknowledged records: election_checker.h judges that.
   void AllowLosses() { losses_allowed_ = true; }
+  // The offsets whose paths begin so may move backwards.
+  void AllowSetBack(std::string prefix) { set_back_ = std::move(prefix); }
   // A client was told that this offset is committed.
   void OnCommitted(const std::string& group, const TopicPartition& partition, int64_t offset);
 
@@ -120,6 +122,7 @@ class ClusterJudge {
   std::set<broker::TopicId> deleted_;  // in any history
   int64_t last_producer_id_ = -1;
   bool losses_allowed_ = false;
+  std::optional<std::string> set_back_;
   uint64_t topics_born_ = 0;
   uint64_t offsets_written_ = 0;
   std::string violation_;

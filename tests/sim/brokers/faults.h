@@ -43,13 +43,14 @@ class BrokerFaults {
   void LookAfter();
   // No further faults, and the present ones end.
   void End();
+  // It starts again by itself.
+  void CrashOne(SimBroker& broker, CrashKind kind);
   // What docs/disks.md tells the operator to do about a corrupt last copy. Returns its partition, if there was one.
   std::optional<broker::TopicPartition> GiveUpCorruptLastCopy();
 
  private:
   void Next(int number);
   void Strike();
-  void CrashOne(SimBroker& broker, CrashKind kind);
   void CutPower();
   void CrashController();
   void PauseOne(SimBroker& broker);

@@ -1,6 +1,7 @@
 #include "tests/sim/brokers/loss_run.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -12,6 +13,7 @@
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/cluster_outage.h"
 #include "tests/sim/brokers/election_checker.h"
+#include "tests/sim/brokers/links/second_site.h"
 #include "tests/sim/brokers/loss_checker.h"
 #include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/producer.h"
@@ -30,7 +32,7 @@ constexpr NodeNumber kLossClients = 100;
 
 class LossRun {
  public:
-  explicit LossRun(const RunOptions& options) : options_(options) {
+  LossRun(const RunOptions& options, bool linked) : options_(options) {
     broker::BrokerOptions common;
     common.topic_defaults = {{"segment.bytes", absl::StrCat(random_.Between(2000, 60000))},
                              {"index.interval.bytes", "512"}};
@@ -49,6 +51,18 @@ class LossRun {
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
     admin_ = std::make_unique<Administrator>(&world_, &network_, kLossClients, count, std::vector<std::string>(), "");
     trimmed_ = std::make_unique<TrimmedTopic>(parts_, kLossClients, absl::Milliseconds(300));
+    if (!linked) return;
+    const auto await = [this](const auto& why_not) { return loop_.Await(absl::Seconds(60), "second site", why_not); };
+    second_site_ = std::make_unique<SecondSite>(SecondSite::Parts{options.seed,
+                                                                  &world_,
+                                                                  &network_,
+                                                                  {below_.get(), &judge_, &brokers_},
+                                                                  /*source_is_restored=*/false,
+                                                                  common,
+                                                                  &counts_,
+                                                                  std::bind_front(&RunLoop::Say, &loop_),
+                                                                  await,
+                                                                  {"alpha", "beta", "solo", kUncleanTopic}});
   }
 
   RunResult Run() {
@@ -65,6 +79,8 @@ class LossRun {
  private:
   void AfterEvent() {
     elections_.Look();
+    if (const std::string why = second_site_ == nullptr ? "" : second_site_->LookAfter(); !why.empty())
+      loop_.Fail("second site: " + why);
     FailOnViolation(parts_);
   }
 
@@ -80,6 +96,7 @@ class LossRun {
     admin_->Create(kTrimmedTopic, 1, 3);
     const auto why_not = [this] { return judge_.topics_born() < 5 ? "a topic is missing" : judge_.Unsettled(); };
     if (!loop_.Await(kProgressTimeout, "it does not begin", why_not)) return false;
+    if (second_site_ != nullptr) second_site_->Start();
     trimmed_->Start();
     for (const auto& [partition, state] : judge_.states().states()) {
       if (partition.topic == kTrimmedTopic) continue;
@@ -212,10 +229,14 @@ class LossRun {
 
   void Finish() {
     trimmed_->Stop();
+    if (second_site_ != nullptr) second_site_->Calm();
     for (const auto& producer : producers_) producer->Drain();
     if (!loop_.Await(absl::Seconds(60), "not quiet long after the outage", [this] { return WhyNotQuiet(); })) return;
     judge_.JudgeLogs();
     FailOnViolation(parts_);
+    if (second_site_ == nullptr || !loop_.ok()) return;
+    second_site_->Finish();
+    AfterEvent();
   }
 
   std::string WhyNotQuiet() {
@@ -274,12 +295,13 @@ class LossRun {
   std::unique_ptr<Administrator> admin_;
   std::unique_ptr<TrimmedTopic> trimmed_;
   std::vector<std::unique_ptr<SimProducer>> producers_;
+  std::unique_ptr<SecondSite> second_site_;
   std::set<std::string> asked_;  // topics for which the operator has forced an election
   bool rotted_ = false;
 };
 
 }  // namespace
 
-RunResult RunWithLosses(const RunOptions& options) { return LossRun(options).Run(); }
+RunResult RunWithLosses(const RunOptions& options, bool linked) { return LossRun(options, linked).Run(); }
 
 }  // namespace synod::sim

@@ -22,10 +22,11 @@
 
 namespace synod::sim {
 
-// RunBrokers gives the multiples of this number to RunWithLosses.
+// RunBrokers and RunLinkedClusters give the multiples of this number to RunWithLosses.
 inline constexpr uint64_t kLossSeedStride = 11;
 
-// Deterministic: the same options give the same result and trace.
-RunResult RunWithLosses(const RunOptions& options);
+// Deterministic: the same options give the same result and trace. `linked`: a second cluster copies this one, and must
+// report each partition in which it has records that were lost here.
+RunResult RunWithLosses(const RunOptions& options, bool linked = false);
 
 }  // namespace synod::sim

@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/losses.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/model/record_batch.h"
 #include "broker/model/transaction_marker.h"
@@ -71,11 +72,22 @@ LinkChecker::LinkChecker(const SiteView& source, const SiteView& copy, RecordTru
     : source_(source), copy_(copy), truth_(truth), counts_(*counts) {
   source.below->Observe([this](const auto& changes) {
     for (const broker::cluster::ZnodeChange& change : changes) {
-      if (const auto name = PartitionOfOffsetPath(change.path)) source_offsets_[change.path] = *name;
+      const auto name = PartitionOfOffsetPath(change.path);
+      if (!name.has_value() || !change.data.has_value()) continue;
+      source_offsets_[change.path] = *name;
+      const int64_t offset = *broker::cluster::DecodeNumber(*change.data);
+      if (offset < std::exchange(last_there_[change.path], offset)) set_back_.insert(change.path);
     }
   });
   copy.below->Observe([this](const auto& changes) {
-    for (const broker::cluster::ZnodeChange& change : changes) SeeOffset(change);
+    for (const broker::cluster::ZnodeChange& change : changes) {
+      SeeOffset(change);
+      if (!change.path.starts_with(broker::cluster::kLossesPath) || !change.data.has_value()) continue;
+      const broker::cluster::Loss loss = broker::cluster::DecodeLossOrUnreadable("", *change.data, 0);
+      for (const broker::cluster::LostRange& range : loss.ranges) {
+        if (loss.kind == broker::cluster::kNotCopiedLoss) reported_.insert(range.partition);
+      }
+    }
   });
 }
 
@@ -84,28 +96,49 @@ void LinkChecker::Watch() {
   for (const auto& each : *copy_.brokers) {
     if (!each->up()) continue;
     each->node()->replicas()->ForEach([this](const broker::replication::Partition* partition) {
-      if (partition->leadership() == nullptr) return;
+      if (partition->leadership() == nullptr || partition->name().topic == failed_over_) return;
       if (!ever_promoted_ && (!partition->linked() || partition->log()->last_epoch() >= partition->epoch()))
         truth_->Violated(partition->name().ToString() + " is writable, or has a batch of its own epoch (C2)");
+      const int64_t end_before = ends_[partition->name()];
+      ends_[partition->name()] = std::max(end_before, partition->log()->end_offset());
+      const bool may_shrink = ever_promoted_ || permitted_.contains(partition->name());
+      if (!may_shrink && partition->name().topic == kExpiringTopic && high_watermarks_[partition->name()] > 0 &&
+          partition->log()->start_offset() > end_before)
+        overtaken_.insert(partition->name());
       int64_t& known = high_watermarks_[partition->name()];
       if (partition->high_watermark() <= known) return;
       known = partition->high_watermark();
       const bool skipped = known == partition->log()->start_offset();
       counts_["copies that started over"] += skipped ? 1 : 0;
       // ClusterJudge then sees to it that they stay (C3).
-      if (!ever_promoted_ && !skipped) truth_->OnReplicated(partition->name(), known);
+      if (!may_shrink && !skipped) truth_->OnReplicated(partition->name(), known);
     });
   }
 }
 
-// ClusterJudge checks that none goes back.
+void LinkChecker::OnPermit(const broker::TopicPartition& name) {
+  permitted_.insert(name);
+  truth_->GiveUp(name, 0);
+}
+
+std::string LinkChecker::MissingLoss() const {
+  for (const broker::TopicPartition& name : overtaken_) {
+    if (!reported_.contains(name)) return name.ToString() + " has skipped records, and no loss is recorded (B32)";
+  }
+  return "";
+}
+
 void LinkChecker::SeeOffset(const broker::cluster::ZnodeChange& change) {
   const auto name = PartitionOfOffsetPath(change.path);
   if (!name.has_value() || !change.data.has_value()) return;
   ++counts_["offsets copied"];
   if (promoted_) truth_->Violated(change.path + " was copied after the promotion (C6)");
-  if (*broker::cluster::DecodeNumber(*change.data) > high_watermarks_[*name])
-    truth_->Violated(change.path + " is above the high watermark (C6)");
+  const int64_t offset = *broker::cluster::DecodeNumber(*change.data);
+  if (offset > high_watermarks_[*name]) truth_->Violated(change.path + " is above the high watermark (C6)");
+  if (offset >= std::exchange(last_here_[change.path], offset)) return;
+  ++counts_["offsets that followed downwards"];
+  if (!restores_ && !set_back_.contains(change.path))
+    truth_->Violated(change.path + " went back, although the source's did not (C6)");
 }
 
 std::string LinkChecker::MissingOffset(const std::vector<broker::TopicPartition>& names) const {
@@ -115,6 +148,8 @@ std::string LinkChecker::MissingOffset(const std::vector<broker::TopicPartition>
     if (!wanted.has_value() || leader == nullptr || std::ranges::count(names, name) == 0) continue;
     const int64_t offset = std::min(*broker::cluster::DecodeNumber(wanted->data), leader->high_watermark());
     if (!found.has_value() || *broker::cluster::DecodeNumber(found->data) < offset) return path + " is not copied";
+    if (*broker::cluster::DecodeNumber(found->data) > *broker::cluster::DecodeNumber(wanted->data))
+      return path + " is ahead of the source's (C6)";
   }
   return "";
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,12 +35,19 @@ class LinkChecker {
   void Watch();
   // From now on the copy has its own writers, or has them no more.
   void SetPromoted(bool promoted) { promoted_ = promoted; }
+  void OnFailover(const std::string& topic) { failed_over_ = topic; }
+  // The operator has permitted to remove committed records of this partition (C3).
+  void OnPermit(const broker::TopicPartition& name);
+  // The source, or the copy, may return to earlier offsets without a write.
+  void ExpectRestores() { restores_ = true; }
   // Of every replica. REQUIRES: both clusters are quiet. `whole`: the copy has caught up.
   void CompareLogs(const broker::TopicPartition& name, bool whole);
   // Where the copy's own records begin, or else its end.
   int64_t CopiedEnd(const broker::TopicPartition& name) const;
-  // Empty: the copy has the offsets of all the source's groups in these partitions.
+  // Empty: the copy has the offsets of all the source's groups in these partitions, and none is ahead.
   std::string MissingOffset(const std::vector<broker::TopicPartition>& names) const;
+  // Empty: the list of losses has every partition in which the source's retention overtook the copy.
+  std::string MissingLoss() const;
 
  private:
   void SeeOffset(const broker::cluster::ZnodeChange& change);
@@ -47,7 +55,12 @@ class LinkChecker {
   const SiteView source_, copy_;
   RecordTruth* const truth_;
   RunCounts& counts_;
-  bool promoted_ = false, ever_promoted_ = false;
+  bool promoted_ = false, ever_promoted_ = false, restores_ = false;
+  std::string failed_over_;
+  std::set<broker::TopicPartition> permitted_, overtaken_, reported_;
+  std::map<broker::TopicPartition, int64_t> ends_;                // the highest of any leader
+  std::map<std::string, int64_t> last_there_, last_here_;         // offsets, by the path of the znode
+  std::set<std::string> set_back_;                                // at the source
   std::map<broker::TopicPartition, int64_t> high_watermarks_;     // the highest there has been
   std::map<std::string, broker::TopicPartition> source_offsets_;  // by the path of the znode
 };

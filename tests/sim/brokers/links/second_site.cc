@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "broker/cluster/znode_codec.h"
+#include "tests/sim/brokers/links/rewinder.h"
 #include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
@@ -36,15 +37,21 @@ SecondSite::SecondSite(Parts parts)
       plan_(random_.Next(), {}, nullptr),
       faults_(parts_.world, &network_, &below_, &judge_, &brokers_, &plan_, &fault_counts_,
               [this](const std::string& what) { parts_.say("second site: " + what); }),
-      topics_{"alpha", "beta", "table", kLedgerTopic, kBalancesTopic},
+      topics_(source_loses() ? parts_.losing_topics
+                             : std::set<std::string>{"alpha", "beta", "table", kLedgerTopic, kBalancesTopic}),
       source_admin_(parts_.world, parts_.source_network, kSecondSiteNodes,
-                    static_cast<int>(parts_.source.brokers->size()), {}, "") {
+                    static_cast<int>(parts_.source.brokers->size()), {}, ""),
+      source_tool_(parts_.world, parts_.source_network, kSecondSiteNodes,
+                   static_cast<int>(parts_.source.brokers->size())) {
+  judge_.AllowSetBack("");  // LinkChecker knows when
   below_.ensemble()->Commit(
       {PutWithParents(cluster::kClusterIdPath, cluster::EncodeClusterId(broker::TopicId{{2}}.ToString()))});
   if (parts_.seed % 4 == 2) {
     restores_ = std::make_unique<Restores>(below_.ensemble(), &judge_, &fault_counts_, /*hidden=*/false);
     faults_.AddRestores(restores_.get());
   }
+  if (restores_ != nullptr || parts_.source_is_restored) checker_.ExpectRestores();
+  wire_faults_.round_trip = absl::Milliseconds(random_.OneIn(2) ? 0 : random_.Between(10, 150));
   broker::BrokerOptions options = parts_.options;
   if (faults_.outdates()) options.absent_replica_wait = absl::InfiniteDuration();
   options.link_sync_interval = absl::Milliseconds(random_.Between(100, 600));
@@ -59,7 +66,7 @@ SecondSite::SecondSite(Parts parts)
 void SecondSite::Start() {
   for (const auto& each : brokers_) each->Start();
   // After a restore, an empty log would need the operator.
-  if (!parts_.source_is_restored && restores_ == nullptr) {
+  if (!parts_.source_is_restored && !source_loses() && restores_ == nullptr) {
     topics_.insert(kExpiringTopic);
     source_admin_.Create(kExpiringTopic, 1, 3);
     expiring_producer_ = std::make_unique<SimProducer>(parts_.world, parts_.source_network, kSecondSiteNodes,
@@ -67,9 +74,11 @@ void SecondSite::Start() {
                                                        ProducerOptions{{kExpiringTopic, 0}, Promise::kAtLeastOnce});
     expiring_producer_->Start();
   }
-  if (random_.OneIn(3)) KeepTombstones();
+  if (random_.OneIn(3) && !source_loses()) KeepTombstones();
   if (!parts_.await([this] { return judge_.Unsettled(); })) return;
-  cluster::Link link{.topics = restores_ == nullptr ? ".*" : absl::StrJoin(topics_, "|"), .groups = ".*"};
+  cluster::Link link{.topics = restores_ == nullptr && !source_loses() ? ".*" : absl::StrJoin(topics_, "|"),
+                     .groups = ".*"};
+  if (source_loses()) link.replication_factor = kSecondSiteBrokers;
   if (const auto id = parts_.source.below->Get(std::string(cluster::kClusterIdPath)))
     link.source_cluster = *cluster::DecodeClusterId(id->data);
   if (random_.OneIn(4)) link.throttle = 100'000;
@@ -81,6 +90,8 @@ void SecondSite::Start() {
   StartProducer();
   faults_.Begin();
   CutSites();
+  if (source_loses()) return;
+  ResetGroup();
   // A restore of the source can raise its epochs above those that the copy has used for itself.
   if (restores_ == nullptr && !parts_.source_is_restored && random_.OneIn(2)) {
     parts_.world->At(absl::Milliseconds(random_.Between(2000, 11'000)), [this] {
@@ -103,6 +114,8 @@ void SecondSite::CutSites() {
     if (calm_) return;
     CutSites();
     wire_faults_.cut_one_in = random_.OneIn(3) ? random_.Between(5, 50) : 0;
+    wire_faults_.rate = random_.OneIn(4) ? random_.Between(2000, 20'000) : SIZE_MAX;
+    SetPaused(random_.OneIn(8));
     if (random_.OneIn(2)) return;
     ++(*parts_.counts)["cuts between the sites"];
     for (const auto& here : brokers_) {
@@ -110,6 +123,28 @@ void SecondSite::CutSites() {
         parts_.source_network->Block(kSecondSiteNodes + here->id(), there->id());
     }
     parts_.world->At(absl::Milliseconds(random_.Between(100, 3000)), [this] { parts_.source_network->HealAll(); });
+  });
+}
+
+// As `link pause` and `link resume`.
+void SecondSite::SetPaused(bool paused) {
+  const std::string path = cluster::LinkPath(kSimLink);
+  cluster::Link link = *cluster::DecodeLink(below_.Get(path)->data, 0);
+  if (std::exchange(link.paused, paused) == paused) return;
+  (*parts_.counts)["links paused"] += paused ? 1 : 0;
+  below_.ensemble()->Commit({cluster::Write::Put(path, cluster::EncodeLink(link))});
+}
+
+// As `group reset-offsets`. Only the group's coordinator accepts the request.
+void SecondSite::ResetGroup() {
+  source_tool_.After(absl::Milliseconds(random_.Between(200, 2500)), [this] {
+    if (calm_) return;
+    ResetGroup();
+    broker::protocol::OffsetCommitRequest request{.group_id = "reset", .generation_id_or_member_epoch = -1};
+    request.topics.push_back(
+        {"alpha", {{.partition_index = 1, .committed_offset = static_cast<int64_t>(random_.Below(100))}}});
+    for (const auto& each : *parts_.source.brokers)
+      source_tool_.calls().Call(each->id(), kGroupLane, request, 8, absl::Seconds(1), [](const auto&) {});
   });
 }
 
@@ -136,6 +171,7 @@ std::string SecondSite::LookAfter() {
 void SecondSite::Calm() {
   calm_ = true;
   wire_faults_.cut_one_in = 0;
+  wire_faults_.rate = std::max<size_t>(wire_faults_.rate, 100'000);
   faults_.End();
   if (expiring_producer_ != nullptr) expiring_producer_->Drain();
 }
@@ -167,9 +203,9 @@ void SecondSite::Promote() {
   });
 }
 
-// As `link create --attach` and `link rewind`.
-void SecondSite::Rewind() {
-  parts_.say("second site: the topics are rewound");
+// As `link create --attach`.
+void SecondSite::Attach() {
+  parts_.say("second site: the topics are attached");
   promoted_ = false;
   ChangeTopics([this](cluster::LinkedTopic* topic) {
     *topic = {.link = kSimLink,
@@ -177,18 +213,30 @@ void SecondSite::Rewind() {
               .source_id = topic->source_id,
               .epoch_floor = topic->epoch_floor + 2 * cluster::kLinkEpochGap};
     for (const broker::TopicPartition& name : SteadyPartitions()) {
-      const broker::log::PartitionLog& log = *site_.Leader(name)->log();
-      if (name.topic != topic->name) continue;
-      const int64_t cut = checker_.CopiedEnd(name);
-      // Without a batch in common, the operator has it copied again.
-      const bool rewinds = cut < log.end_offset() && !log.settings().compact;
-      (*parts_.counts)["partitions rewound"] += rewinds ? 1 : 0;
-      topic->partitions[name.partition] = {
-          .unconfirmed = !rewinds, .rewind_epoch = log.last_epoch(), .rewind_offset = rewinds ? cut : -1};
+      if (name.topic == topic->name) topic->partitions[name.partition].unconfirmed = true;
     }
   });
   attached_ = true;
   StartProducer();
+}
+
+// Brokers are killed while they apply the permits.
+void SecondSite::Rewind(const std::vector<broker::TopicPartition>& names) {
+  using Action = cluster::RewindPlan::Action;
+  for (const auto& [name, plan] : RewindPartitions(parts_.source, site_, below_.ensemble(), names)) {
+    if (plan.action == Action::kKeep) continue;
+    const char* const what = plan.action == Action::kCut ? "partitions rewound" : "partitions copied again";
+    parts_.say(absl::StrCat("second site: ", what, ": ", name.ToString(), " at offset ", plan.cut));
+    ++(*parts_.counts)[what];
+    (*parts_.counts)["rewinds after a loss at the source"] += source_loses() ? 1 : 0;
+    checker_.OnPermit(name);
+  }
+  for (const auto& each : brokers_) {
+    if (random_.OneIn(2)) continue;
+    parts_.world->At(absl::Microseconds(random_.Below(random_.OneIn(2) ? 20'000 : 300'000)),
+                     [this, &each] { faults_.CrashOne(*each, CrashKind::kKeepAll); });
+  }
+  quiet_at_ = parts_.world->now() + absl::Milliseconds(300);
 }
 
 // As `topic purge`, for segments that lost their topic id in a crash and were quarantined under a new one. Replicas of
@@ -226,6 +274,7 @@ bool SecondSite::Reports(const std::string& reason, const std::string& topic) co
 }
 
 std::string SecondSite::WhyNotSettled() {
+  if (parts_.world->now() <= quiet_at_) return "a broker is about to be killed";
   for (const std::string& topic : restores_ == nullptr ? std::set<std::string>() : topics_)
     restores_->GiveUpOnLostLogs(topic, [&](int32_t index) { return truth_.acknowledged_end({topic, index}) == 0; });
   if (expiring_producer_ != nullptr && !expiring_producer_->Idle()) return expiring_producer_->ToString();
@@ -235,30 +284,32 @@ std::string SecondSite::WhyNotSettled() {
 std::string SecondSite::WhyNotCaughtUp() {
   if (std::string why = WhyNotSettled(); !why.empty()) return why;
   std::string why;
-  std::set<std::string> broken;
+  std::vector<broker::TopicPartition> broken;
+  bool stale = false;
   for (const broker::TopicPartition& name : SteadyPartitions()) {
     const auto* const leader = site_.Leader(name);
     const auto linked = site_.Linked(name.topic);
     if (!linked.has_value() && Reports(cluster::kLinkConflict, name.topic)) PurgeUnidentified(name.topic);
     if (leader == nullptr || !linked.has_value()) return name.ToString() + " is not copied";
     const cluster::LinkedPartition state = linked->partition(name.partition);
-    const bool may_lack_proof = attached_ && (leader->log()->settings().compact || name.topic == kExpiringTopic);
-    if (state.stale || (may_lack_proof && state.unconfirmed && Reports(cluster::kLinkDiverged, name.topic))) {
-      broken.insert(name.topic);
+    const bool diverged =
+        (attached_ || source_loses()) && state.unconfirmed && Reports(cluster::kLinkDiverged, name.topic);
+    if (leader->epoch() >= linked->epoch_floor && (state.stale || diverged)) {
+      broken.push_back(name);
+      stale |= state.stale;
     } else if (state.unconfirmed || leader->epoch() < linked->epoch_floor ||
                leader->high_watermark() != parts_.source.Leader(name)->high_watermark()) {
       why = absl::StrCat(name.ToString(), " is at ", leader->high_watermark(), ", and the source at ",
                          parts_.source.Leader(name)->high_watermark(), state.unconfirmed ? ", unconfirmed" : "");
     }
   }
+  if (why.empty()) why = parts_.source.judge->Damaged() + judge_.Damaged();
+  if (!why.empty()) return why;
+  if (broken.empty()) return checker_.MissingOffset(SteadyPartitions()) + checker_.MissingLoss();
   // Only now, because a longer time for tombstones would hide that one was missed.
-  if (!why.empty() || broken.empty())
-    return why.empty() ? checker_.MissingOffset(SteadyPartitions()) + judge_.Damaged() : why;
-  KeepTombstones();
-  (*parts_.counts)["topics copied again"] += broken.size();
-  for (const std::string& topic : broken)
-    below_.ensemble()->Commit({PutWithParents(cluster::DeleteTopicPath(topic), "")});
-  return "topics are copied again";
+  if (stale) KeepTombstones();
+  Rewind(broken);
+  return "partitions are rewound";
 }
 
 bool SecondSite::AwaitOwnWrites() {
@@ -287,26 +338,48 @@ bool SecondSite::AwaitOwnWrites() {
   return true;
 }
 
+// The source's passing topic is no longer the one that was copied. The operator follows docs/links.md.
+bool SecondSite::CopyRecreatedTopic() {
+  const auto await = [this](const char* what, const std::function<bool()>& done) {
+    return parts_.await([&] { return done() ? WhyNotSettled() : std::string(what); });
+  };
+  ++(*parts_.counts)["sources gone"];
+  if (!await("a deleted source is not reported (C9)", [this] { return Reports(cluster::kLinkSourceGone, "gone"); }))
+    return false;
+  if (parts_.source_is_restored) return true;
+  source_admin_.Create("gone", 3, 3);
+  cluster::LinkedTopic kept = site_.Linked("gone").value();
+  kept.promoted = true;
+  checker_.OnFailover("gone");
+  below_.ensemble()->Commit(
+      {cluster::Write::Put(cluster::LinkedTopicPath(site_.IdOf("gone")), cluster::EncodeLinkedTopic(kept))});
+  if (!await("a recreated topic is left behind (C7)", [this] { return Reports(cluster::kLinkConflict, "gone"); }))
+    return false;
+  below_.ensemble()->Commit({PutWithParents(cluster::DeleteTopicPath("gone"), "")});
+  ++(*parts_.counts)["recreated topics copied"];
+  return await("a recreated topic is not copied", [this] {
+    const auto linked = site_.Linked("gone");
+    if (!linked.has_value() && Reports(cluster::kLinkConflict, "gone")) PurgeUnidentified("gone");
+    return linked.has_value() && !linked->promoted && linked->source_id == parts_.source.IdOf("gone");
+  });
+}
+
 void SecondSite::Finish() {
+  SetPaused(false);
   if (promoted_) {
     if (!AwaitOwnWrites()) return;
-    Rewind();
+    Attach();
   }
   if (!parts_.await([this] { return WhyNotCaughtUp(); })) return;
   for (const broker::TopicPartition& name : SteadyPartitions()) checker_.CompareLogs(name, /*whole=*/true);
-  if (const auto passing = site_.Linked("gone");
-      passing.has_value() && passing->source_id != parts_.source.IdOf("gone")) {
-    ++(*parts_.counts)["sources gone"];
-    if (!parts_.await([this] {
-          return Reports(cluster::kLinkSourceGone, "gone") ? WhyNotSettled() : "a deleted source is not reported (C9)";
-        }))
-      return;
-  }
+  const auto passing = site_.Linked("gone");
+  if (passing.has_value() && passing->source_id != parts_.source.IdOf("gone") && !CopyRecreatedTopic()) return;
   Promote();
   AwaitOwnWrites();
   for (const auto& [name, count] : fault_counts_) (*parts_.counts)["second site: " + name] += count;
   for (const auto& each : brokers_) (*parts_.counts)["copied transactions aborted"] += each->SweptTransactions();
   (*parts_.counts)["responses cut"] += wire_faults_.cut;
+  (*parts_.counts)["slow responses"] += wire_faults_.slow;
 }
 
 }  // namespace synod::sim

@@ -17,9 +17,12 @@
 
 namespace synod::sim {
 
+// The line between the sites is long and sometimes slow, the link is paused, and a group of the source is set back.
 // Some seeds fail over in the middle of the faults, write, and then rewind and follow again. All promote at the end.
 class SecondSite {
  public:
+  // The path of the source's group whose offsets also move backwards.
+  static constexpr char kResetGroupPath[] = "/consumers/reset/";
   struct Parts {
     uint64_t seed = 0;
     World* world = nullptr;
@@ -31,6 +34,8 @@ class SecondSite {
     BrokerFaults::Say say;
     // Runs the world until the function returns an empty text. False: the run has failed.
     std::function<bool(const std::function<std::string()>&)> await;
+    // Not empty: only these topics are copied, and the source may lose their committed records (loss_run.h).
+    std::set<std::string> losing_topics = {};
   };
   explicit SecondSite(Parts parts);
 
@@ -43,16 +48,21 @@ class SecondSite {
   void Finish();
 
  private:
+  bool source_loses() const { return !parts_.losing_topics.empty(); }
   using Edit = std::function<void(broker::cluster::LinkedTopic*)>;
   void StartProducer();
   void CutSites();
+  void SetPaused(bool paused);
+  void ResetGroup();
   void KeepTombstones();
   void PurgeUnidentified(const std::string& topic);
   // In one transaction with the link's znode, as `synod link` does.
   void ChangeTopics(const Edit& edit);
   void Promote();
   bool AwaitOwnWrites();
-  void Rewind();
+  void Attach();
+  void Rewind(const std::vector<broker::TopicPartition>& names);
+  bool CopyRecreatedTopic();
   std::vector<broker::TopicPartition> SteadyPartitions() const;
   std::string WhyNotSettled();
   std::string WhyNotCaughtUp();
@@ -75,8 +85,10 @@ class SecondSite {
   std::unique_ptr<Restores> restores_;
   std::set<std::string> topics_;  // but for the passing one
   Administrator source_admin_;
+  KafkaClient source_tool_;
   std::unique_ptr<SimProducer> expiring_producer_;
   std::vector<std::unique_ptr<SimProducer>> producers_;  // the last is waiting or writing
+  absl::Duration quiet_at_;
   bool calm_ = false, promoted_ = false, attached_ = false;
 };
 
