@@ -23,7 +23,7 @@ def commits(options: argparse.Namespace, source: Any, copy: Any, offsets: dict[s
         began = time.monotonic()
         SITES.wait(lambda moved=moved: copy.committed(moved) == moved, "the commit arrives")
         times.append(time.monotonic() - began)
-    print(f"a commit arrives, with {len(offsets):,} groups: median {statistics.median(times):.1f} s, at most {max(times):.1f} s", flush=True)
+    print(f"a commit arrives, with {len(offsets):,} groups: median {statistics.median(times):.1f} s, at most {max(times):.1f} s")
 
 
 def promotion(site: Any, source_config: tuple[str, ...]) -> None:
@@ -40,7 +40,8 @@ def promotion(site: Any, source_config: tuple[str, ...]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="scripts/bench.sh distant_links", description=__doc__)
-    for name, default, text in (("topics", 300, "number of topics"), ("partitions", 10, "of each topic"), ("groups", 1000, "each reads one topic"),
+    for name, default, text in (("topics", 300, "number of topics"), ("partitions", 10, "of each topic"),
+                                ("groups", 1000, "each reads one topic"),
                                 ("batch-bytes", 1000, "size of each partition's record"), ("round-trip", 100, "in milliseconds"),
                                 ("brokers", 3, "at each site"), ("rounds", 5, "commits to measure")):
         parser.add_argument(f"--{name}", type=int, default=default, help=text + " (%(default)s)")

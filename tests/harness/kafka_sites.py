@@ -59,7 +59,8 @@ class SynodSite(Brokers, Cluster):
         listeners = {"listeners": f"PLAINTEXT://{near},FAR://{far}", "advertised.listeners": f"PLAINTEXT://{near},FAR://{proxied}",
                      "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT"}
         super().__init__(directory, base_port, 1, brokers, broker_settings={
-            "synod.link.config.dir": self.links, "auto.create.topics.enable": "false", **(listeners if distant else {}), **(settings or {})})
+            "synod.link.config.dir": self.links, "auto.create.topics.enable": "false", **(listeners if distant else {}),
+            **(settings or {})})
 
     def broker_host(self, broker):
         return f"127.0.0.1:{self.base_port + 6960 + broker}" if self.distant else super().broker_host(broker)

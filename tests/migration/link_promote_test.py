@@ -98,7 +98,8 @@ def interrupt_promotion(west, name, *options):
 
 def account(output):
     """{(resource, name): reason}"""
-    entries = [((line["resource"], name), line["reason"]) for line in map(json.loads, output.splitlines()) for name in line.get("names", ())]
+    lines = map(json.loads, output.splitlines())
+    entries = [((line["resource"], name), line["reason"]) for line in lines for name in line.get("names", ())]
     assert len(dict(entries)) == len(entries), "each is named once"
     return dict(entries)
 
