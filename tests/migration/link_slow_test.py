@@ -1,12 +1,10 @@
 """Slow lines, on which a transfer outlasts its timeout, and what a link does while it is paused or overtaken by retention."""
 import json
 import os
-import subprocess
 import sys
 
 import pytest
 
-from tests import BIN
 from tests.harness.hosts import TOKEN, run
 from tests.harness.kafka_sites import SynodSite, wait
 from tests.harness.proxy import Proxy
@@ -45,25 +43,26 @@ def test_a_mirror_and_a_backup_outlast_their_timeout(site):
         assert "no response in time" in run(*backup, f"{site.path}/stalled", code=3).stderr
 
 
-def test_a_producer_and_a_follower_outlast_their_timeouts(site):
+def test_a_restore_and_a_follower_outlast_their_timeouts(site):
     site.start_ensemble(1)
     with Proxy(0, site.broker(1).port) as line:
         site.start_brokers([1], {"advertised.listeners": f"PLAINTEXT://{line.address}"})
         site.synod("topic", "create", "alone", "--partitions", 1, "--replication-factor", 1)
+        site.synod("produce", "alone", stdin=noise(9 * RATE))
+        site.synod("topic", "backup", f"{site.path}/store", "--topics", "alone")
+        # The socket takes the request at once.
+        line.up.rate = 2 * RATE
+        site.synod("--timeout", "3s", "topic", "restore", f"{site.path}/store", "alone", "--as", "again", "--execute")
+
         follower, = site.start_brokers([2])
         site.synod("topic", "create", "both", "--partitions", 2, "--replication-factor", 2)
         partitions = json.loads(site.synod("--json", "topic", "describe", "both").stdout)["partitions"]
         both = ("both", "--partition", next(each["partition"] for each in partitions if each["leader"] == 1))
         site.synod("produce", *both, "first")
-        line.up.rate, line.down.rate = 2 * RATE, RATE
-        # The socket takes this request at once.
-        with subprocess.Popen([BIN / "synod", "--brokers", line.address, "--timeout", "2s", "produce", "alone"], stdin=subprocess.PIPE,
-                              stdout=subprocess.DEVNULL, text=True) as producer:
-            producer.stdin.write(noise(7 * RATE))
-            producer.stdin.close()
-            # A follower's timeout is 5.5 s.
-            site.synod("--timeout", "25s", "produce", *both, stdin=noise(7 * RATE))
-        assert producer.returncode == 0
+        line.down.rate = RATE
+        line.up.rate = float("inf")
+        # A follower's timeout is 5.5 s.
+        site.synod("--timeout", "25s", "produce", *both, stdin=noise(7 * RATE))
         assert "no response within" not in follower.log()
 
 
@@ -75,7 +74,7 @@ def two_sites(tmp_path_factory):
 
 
 def ends(site, topic):
-    return sum(end for labels, end in site.metric("synod_partition_high_watermark").items() if f'"{topic}"' in labels)
+    return sum(int(end) for labels, end in site.metric("synod_partition_high_watermark").items() if f'"{topic}"' in labels)
 
 
 def test_a_slow_line_gets_small_responses(sites):
@@ -95,7 +94,7 @@ def test_offsets_that_are_deleted_during_a_pause_are_listed_once(sites):
     east, west = sites
 
     def losses():
-        return [loss for loss in json.loads(west.synod("--json", "loss", "list"))["losses"] if loss["kind"] == "not-copied"]
+        return [loss for loss in map(json.loads, west.synod("--json", "loss", "list").splitlines()) if loss["kind"] == "not-copied"]
 
     def missed():
         return sorted((each["topic"], each["from_offset"], each["end_offset"]) for loss in losses() for each in loss["partitions"])
