@@ -21,6 +21,12 @@ absl::int128 ProgressOf(const GroupReader::Group& group) {
   return sum;
 }
 
+// -1: the link has not written the group's offset.
+int64_t CopiedOffsetOf(const group::LiveGroup* local, const TopicPartition& name) {
+  const auto* const own = local == nullptr ? nullptr : local->offsets().Find(name.topic, name.partition);
+  return own != nullptr && own->origin == group::CommittedOffset::Origin::kLink ? own->offset : -1;
+}
+
 // Fills in this cluster's side. False: the source has deleted the offset, and nothing here came from it.
 bool CompareWithLocal(const group::LiveGroup* local, const TopicPartition& name, cluster::SeenOffset* seen) {
   using Reason = cluster::SeenOffset::Reason;
@@ -28,7 +34,7 @@ bool CompareWithLocal(const group::LiveGroup* local, const TopicPartition& name,
   seen->here = own == nullptr ? -1 : std::max<int64_t>(own->offset, -1);
   if (seen->source < 0) {
     seen->reason = Reason::kDeleted;
-    return own != nullptr && own->origin == group::CommittedOffset::Origin::kLink;
+    return CopiedOffsetOf(local, name) >= 0;
   }
   if (seen->here == seen->source) {
     seen->reason = Reason::kSame;
@@ -215,13 +221,13 @@ void OffsetCopier::RecordSlot(int32_t slot, std::map<std::string, BrokerId>* bel
   const std::map<std::string, SourceGroup>& read = round_.groups[slot];
   cluster::SeenGroups seen = *records_.Find(slot);
   const bool whole = round_.whole[static_cast<size_t>(slot)];
-  if (whole) {
-    seen.read_ms = round_.read_ms;
-    for (auto& [name, group] : seen.groups) {
-      group.refused = read.contains(name) && read.at(name).refused;
-      for (auto& [partition, offset] : group.offsets) {
-        if (!group.refused && round_.topics.contains(partition.topic)) offset.source = -1;
-      }
+  if (whole) seen.read_ms = round_.read_ms;
+  for (auto& [name, group] : seen.groups) {
+    if (whole) group.refused = read.contains(name) && read.at(name).refused;
+    for (auto& [partition, offset] : group.offsets) {
+      // A former owner of the slot may have copied a later offset than it has stored.
+      if (offset.here <= offset.source) offset.source = std::max(offset.source, CopiedOffsetOf(local[name], partition));
+      if (whole && !group.refused && round_.topics.contains(partition.topic)) offset.source = -1;
     }
   }
   for (const auto& [name, source] : read) {

@@ -80,7 +80,8 @@ absl::Status WarnOfSkippingGroups(LinkCommand& command, const StoredLink& link,
     ++skipping;
     command.Say("warning", absl::StrCat("group ", name, " may skip records: ", SomeNames(reasons)));
   }
-  if (seen.read_ms == 0) doubts.emplace_back("the brokers have never read all groups of the source");
+  if (seen.read_ms == 0)
+    doubts.emplace_back("the brokers have never read all groups of the source, or run release 0.4");
   SYNOD_ASSIGN_OR_RETURN(const bool upgraded, command.store.HasFeature(cluster::kLinkChangesFeature));
   if (!upgraded) doubts.emplace_back("the feature link.changes is not enabled, and a broker of 0.4 records no offsets");
   if (!refused.empty()) doubts.push_back("the source did not give the offsets of " + SomeNames(refused));
