@@ -1,4 +1,4 @@
-"""Compares a link with MirrorMaker 2, and measures its lag, its cost when idle and its use of a slow line. See docs/internals/benchmarks.md."""
+"""Compares a link with MirrorMaker 2, and measures its lag, idle cost and use of a slow line. See docs/internals/benchmarks.md."""
 import argparse
 import base64
 import importlib
@@ -126,10 +126,11 @@ def slow(options: argparse.Namespace) -> None:
         for number, (name, sizes) in enumerate(loads.items()):
             topic = f"slow{number}"
             east.create(topic)
-            east.produce(topic, [os.urandom(size // 2).hex() for size in sizes], "-X", "message.max.bytes=11000000", "-X", "batch.num.messages=50")
+            values = [os.urandom(size // 2).hex() for size in sizes]
+            east.produce(topic, values, "-X", "message.max.bytes=11000000", "-X", "batch.num.messages=50")
             west.synod("link", "create", topic, "--topics", topic, *west.source_file(topic, east.far_bootstrap()))
             began, faults = time.monotonic(), set()
-            while not any(end == len(sizes) for labels, end in west.metric("synod_partition_high_watermark").items() if f'"{topic}"' in labels):
+            while len(sizes) not in [end for labels, end in west.metric("synod_partition_high_watermark").items() if topic in labels]:
                 if time.monotonic() - began > 3 * sum(sizes) / rate:
                     raise SystemExit(west.synod("link", "describe", topic))
                 faults |= {reason for _, reason in west.faults(topic)}
