@@ -97,7 +97,8 @@ class AclCopyPlanner {
 
  private:
   std::optional<std::string> ProblemOf(const ResourcePattern& resource, const AclEntry& entry) const {
-    if (std::optional<std::string> problem = access::ProblemOfAcl(resource, entry)) return problem;
+    if (std::optional<std::string> problem = access::ProblemOfAcl(resource, entry))
+      return "Synod refuses the original, because " + *problem;
     if (entry.permission == Permission::kAllow && MatchesOnlyHere(entry.host, at_source_))
       return WhyOnlyHere(entry.host);
     if (access::IsRange(entry.host) && !ranges_here_) return "address ranges need the feature acl.ranges";

@@ -69,6 +69,7 @@ void AclCopier::SetUncopied(std::vector<std::string> uncopied) {
 }
 
 void AclCopier::Run() {
+  stored_ = std::exchange(stored_in_round_, false);
   if (!Copies()) return;
   context_.source->ReadTopics(std::vector<std::string>(), Then([this](const absl::StatusOr<SourceTopics>& topics) {
                                 if (Failed(topics.status())) return;
@@ -123,7 +124,10 @@ void AclCopier::Apply(cluster::AclsByResource listed, cluster::AclHostRules rule
 }
 
 void AclCopier::Write(std::vector<handlers::AclChange> changes) {
-  if (changes.empty()) return;
+  if (changes.empty()) {
+    stored_ = stored_in_round_ = true;
+    return;
+  }
   const auto change = std::make_shared<handlers::AclChange>(std::move(changes.front()));
   changes.erase(changes.begin());
   writer_->Write(change, Then([this, change, changes = std::move(changes)](handlers::EntryResult result) mutable {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "broker/cluster/acl_copy.h"
@@ -19,6 +20,8 @@ class AclCopier final : public Duty {
   // Both outlive it.
   AclCopier(const LinkContext* context, handlers::AclWriter* writer);
   void AddTo(cluster::LinkReport* report) const override;
+  // Whether a new topic might be open to everybody for lack of its ACLs: the last round has not stored them (C10).
+  bool MayLeaveTopicsOpen() const { return Copies() && !stored_ && context_.options->allow_everyone_if_no_acl; }
 
  private:
   bool Copies() const { return context_.link().acls && !context_.link().ended; }
@@ -32,6 +35,7 @@ class AclCopier final : public Duty {
   handlers::AclWriter* const writer_;
   // As last seen, because a failover must mention them while the source does not answer.
   std::vector<std::string> uncopied_;
+  bool stored_ = false, stored_in_round_ = false;
 };
 
 }  // namespace synod::broker::links

@@ -74,13 +74,14 @@ void Links::OnImage(const cluster::ImageDelta& delta) {
     std::unique_ptr<Running>& running = running_[name];
     if (running == nullptr) running = std::make_unique<Running>(parts_, &events_, name, link);
     if (delta.links) running->context.selection = cluster::LinkSelection(link);
-    if (!delta.partitions.empty() || !delta.topic_configs.empty()) running->records.OnLeadersChanged();
+    if (delta.links || !delta.partitions.empty() || !delta.topic_configs.empty()) running->records.OnLeadersChanged();
     // Their writes are conditional or repeatable, so a former controller does no harm.
     if (image.controller().broker != parts_.admin.options->id) {
       running->of_controller.clear();
     } else if (running->of_controller.empty()) {
-      running->of_controller.push_back(std::make_unique<AclCopier>(&running->context, &acl_writer_));
-      running->of_controller.push_back(std::make_unique<TopicCopier>(&running->context));
+      auto acls = std::make_unique<AclCopier>(&running->context, &acl_writer_);
+      running->of_controller.push_back(std::make_unique<TopicCopier>(&running->context, acls.get()));
+      running->of_controller.push_back(std::move(acls));
       running->of_controller.push_back(std::make_unique<StrandedCheck>(&running->context));
     }
   }

@@ -14,8 +14,8 @@ namespace synod::broker::links {
 namespace {
 
 constexpr int8_t kTopicResourceType = 2;
-constexpr size_t kTopicsPerDescribe = 200;
-constexpr size_t kCreationsPerRound = 200;
+constexpr size_t kTopicsPerDescribe = 1000;
+constexpr size_t kCreationsPerRound = 500;
 constexpr size_t kNewTopicsExaminedMax = 1000;  // in one round
 constexpr size_t kSettingBytesMax = 100;
 constexpr const char* kRequiredSettings[] = {"cleanup.policy", "retention.ms", "retention.bytes"};
@@ -45,12 +45,24 @@ void TopicCopier::Run() {
                               }));
 }
 
-void TopicCopier::Select(const SourceTopics& topics) {
-  const cluster::LinkSelection selection(context_.link());
-  std::set<std::string> promoted;
+TopicCopier::Promoted TopicCopier::PromotedTopics() const {
+  Promoted promoted;
   for (const auto& [id, topic] : context_.image->links().topics()) {
-    if (topic.link == context_.name && topic.promoted) promoted.insert(topic.name);
+    if (topic.link == context_.name && topic.promoted) promoted[topic.name] = id;
   }
+  return promoted;
+}
+
+// Without ids, a topic counts as the promoted one of its name. StrandedCheck then compares their ends.
+bool TopicCopier::Wants(const std::string& name, const SourceTopic& topic, const Promoted& promoted) const {
+  if (context_.link().ended || !context_.selection.HasTopic(name)) return false;
+  const TopicId* const id = cluster::Find(promoted, name);
+  return id == nullptr || context_.image->links().topics().at(*id).IsReplacedBy(topic.id);
+}
+
+void TopicCopier::Select(const SourceTopics& topics) {
+  const Promoted promoted = PromotedTopics();
+  const bool only_new = std::exchange(only_new_, false);
   size_t added = 0;
   for (const auto& [name, topic] : topics) {
     if (topic.error != ErrorCode::kNone) continue;
@@ -59,12 +71,14 @@ void TopicCopier::Select(const SourceTopics& topics) {
       RaiseFloor(name, *linked, topic);
       // The settings of another log must not delete records that only this one has.
       const auto doubtful = [](const auto& entry) { return entry.second.unconfirmed; };
-      if (std::ranges::none_of(linked->partitions, doubtful)) selected_[name] = {topic};
-    } else if (context_.link().ended || promoted.contains(name) || !selection.HasTopic(name)) {
+      if (!only_new && std::ranges::none_of(linked->partitions, doubtful)) selected_[name] = {topic};
+    } else if (!Wants(name, topic, promoted)) {
       continue;
     } else if (context_.image->topic(name) != nullptr || context_.image->quarantined(name)) {
       AddFault({cluster::kLinkConflict,
-                "a topic of this name exists here or in quarantine; delete or purge it to have it copied"},
+                absl::StrCat(promoted.contains(name) ? "the source's topic is not the one that was promoted, and " : "",
+                             "a topic of this name exists here or in quarantine; delete or purge it to have it copied, "
+                             "or exclude it")},
                name);
     } else if (++added <= kNewTopicsExaminedMax) {
       selected_[name] = {topic};
@@ -87,7 +101,7 @@ void TopicCopier::ReadSettings(const std::string& from) {
                                 }));
   };
   // Always the same broker, because their defaults may differ.
-  context_.source->Call(context_.source->brokers().begin()->first, std::move(request), {2, 4}, Then(std::move(done)));
+  context_.source->Call(context_.source->brokers().begin()->first, std::move(request), Then(std::move(done)));
 }
 
 void TopicCopier::TakeSettings(const protocol::DescribeConfigsResponse::Results& result) {
@@ -109,6 +123,8 @@ void TopicCopier::TakeSettings(const protocol::DescribeConfigsResponse::Results&
 }
 
 void TopicCopier::Apply(const SourceTopics& topics) {
+  if (context_.link().paused) return selected_.clear();
+  const Promoted promoted = PromotedTopics();
   handlers::PartitionBudget budget(context_);
   size_t created = 0;
   for (const auto& [name, selected] : std::exchange(selected_, {})) {
@@ -118,14 +134,16 @@ void TopicCopier::Apply(const SourceTopics& topics) {
       if (linked->IsReplacedBy(now->id)) continue;
       AddPartitions(name, selected.topic.partitions.size());
       ChangeSettings(name, selected.settings);
-    } else if (context_.image->topic(name) == nullptr && !context_.link().ended) {
-      if (created < kCreationsPerRound && Create(name, selected, &budget)) ++created;
+    } else if (context_.image->topic(name) == nullptr && Wants(name, *now, promoted) && !acls_.MayLeaveTopicsOpen()) {
+      if (created < kCreationsPerRound && Create(name, selected, cluster::Find(promoted, name), &budget)) ++created;
     }
   }
-  if (created == kCreationsPerRound) Hurry();
+  only_new_ = created == kCreationsPerRound;
+  if (only_new_) Hurry();
 }
 
-bool TopicCopier::Create(const std::string& name, const Selected& selected, handlers::PartitionBudget* budget) {
+bool TopicCopier::Create(const std::string& name, const Selected& selected, const TopicId* earlier,
+                         handlers::PartitionBudget* budget) {
   const SourceTopic& source = selected.topic;
   int32_t replicas = context_.link().replication_factor;
   if (replicas <= 0) replicas = static_cast<int32_t>(std::min(source.replicas, context_.image->known_brokers().size()));
@@ -140,7 +158,12 @@ bool TopicCopier::Create(const std::string& name, const Selected& selected, hand
                  .source_id = source.id,
                  .epoch_floor = HighestEpoch(source) + cluster::kLinkEpochGap,
                  .since_ms = context_.clock->WallMillis()};
-  Commit(name, handlers::CreationOf(plan));
+  const cluster::LinkedTopic* const record =
+      earlier == nullptr ? nullptr : &context_.image->links().topics().at(*earlier);
+  plan.linked->fenced = record != nullptr && record->fenced;  // an ACL outlives its topic
+  std::vector<cluster::Write> writes = handlers::CreationOf(plan);
+  if (record != nullptr) writes.push_back(cluster::Write::Delete(cluster::LinkedTopicPath(*earlier), record->version));
+  Commit(name, std::move(writes));
   return true;
 }
 

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "broker/handlers/metadata/topic_plan.h"
+#include "broker/links/acl_copier.h"
 #include "broker/links/duty.h"
 
 namespace synod::broker::links {
@@ -14,7 +14,8 @@ namespace synod::broker::links {
 // copies and include the retention, so that no local default deletes copied records (C3).
 class TopicCopier final : public Duty {
  public:
-  using Duty::Duty;
+  // Both outlive its rounds.
+  TopicCopier(const LinkContext* context, const AclCopier* acls) : Duty(context), acls_(*acls) {}
   void CheckInvariants() const override;
 
  private:
@@ -23,20 +24,28 @@ class TopicCopier final : public Duty {
     cluster::ConfigText settings = {};  // empty: they could not be read
   };
 
+  using Promoted = std::map<std::string, TopicId>;  // the local ids by name, also of topics that were deleted
+
   void Run() override;
+  Promoted PromotedTopics() const;
+  // Whether the link should copy this topic of the source, which does not follow it.
+  bool Wants(const std::string& name, const SourceTopic& topic, const Promoted& promoted) const;
   void Select(const SourceTopics& topics);
   // Of the selected topics from this name on.
   void ReadSettings(const std::string& from);
   void TakeSettings(const protocol::DescribeConfigsResponse::Results& result);
   void Apply(const SourceTopics& topics);
-  // False: it was refused.
-  bool Create(const std::string& name, const Selected& selected, handlers::PartitionBudget* budget);
+  // False: it was refused. `earlier` is null, or the id of a promoted topic of this name, whose record it replaces.
+  bool Create(const std::string& name, const Selected& selected, const TopicId* earlier,
+              handlers::PartitionBudget* budget);
   void RaiseFloor(const std::string& name, cluster::LinkedTopic linked, const SourceTopic& source);
   void AddPartitions(const std::string& name, size_t count);
   void ChangeSettings(const std::string& name, const cluster::ConfigText& settings);
   void Commit(const std::string& name, std::vector<cluster::Write> writes);
 
+  const AclCopier& acls_;
   std::map<std::string, Selected> selected_;  // in this round
+  bool only_new_ = false;                     // the last round has left topics to create, so the others' settings wait
 };
 
 }  // namespace synod::broker::links

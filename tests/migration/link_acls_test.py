@@ -75,7 +75,13 @@ def test_the_copy_never_allows_more_than_the_source(tmp_path):
         names = ("from 127.0.0.9/24 on Topic:inside is left out", "on Topic:outside is replaced by Deny User:* All from *", "Group:guests")
         said = west.synod(*create, "--check")
         assert all(name in said for name in names), said
-        west.synod(*create)
+        hide_acls = ("--cluster", "--deny-principal", "User:*", "--operation", "Describe")
+        east.synod("topic", "acl", "add", "--cluster", "--allow-principal", "User:*")
+        east.synod("topic", "acl", "add", *hide_acls)
+        west.synod(*create, "--force")
+        wait(lambda: ("", "denied") in west.faults("east"), "the link cannot read the ACLs")
+        assert not visible(west, FAR), "no topic arrives without its ACLs"
+        east.synod("topic", "acl", "remove", *hide_acls)
         wait(lambda: marked(west) == {"inside", "outside", "staff"} and visible(west, NEAR) == ["plain", "staff"], "the others are copied")
         assert visible(west, FAR) == ["plain"]
         wait(lambda: all(name in str(uncopied(west)) for name in names), "the faults name the ACLs")
