@@ -42,6 +42,9 @@ void RecordCopier::Tick() {
 
 void RecordCopier::FindPartitions() {
   const auto excluded = [this](const TopicPartition& name) { return context_.selection.ExcludesTopic(name.topic); };
+  for (const auto& [name, partition] : partitions_) {
+    if (excluded(name)) partition->Pause();  // a fetch may be under way
+  }
   if (std::erase_if(partitions_,
                     [&](const auto& entry) { return excluded(entry.first) || entry.second->replica() == nullptr; }) > 0)
     AssignFetchers();

@@ -4,65 +4,106 @@
 #include <memory>
 #include <utility>
 
-#include "broker/cluster/link_rules.h"
+#include "broker/cluster/maps.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::links {
+namespace {
+
+// Empty if the source has nothing that the copy lacks. `record` is null for a topic that was never copied.
+std::string StrandedRecords(const cluster::LinkedTopic* record, int32_t partition, int64_t end) {
+  const int64_t from = record == nullptr ? 0 : record->partition(partition).promoted_at;
+  if (end == 0 || end == from) return "";
+  if (from < 0)
+    return absl::StrCat("the source ends at offset ", end,
+                        ", and the partition was offline or missing at the promotion");
+  if (end > from)
+    return absl::StrCat("the source has offsets ", from, " to ", end - 1,
+                        ", which were not copied before the promotion");
+  if (!record->source_id.empty()) return "";
+  return absl::StrCat("the source ends at offset ", end, ", below the promotion at ", from,
+                      "; it has no topic ids, so this may be a new topic of the same name");
+}
+
+}  // namespace
 
 void StrandedCheck::AddTo(cluster::LinkReport* report) const {
   Duty::AddTo(report);
   report->watched = last_answers_;
 }
 
-void StrandedCheck::Run() {
+void StrandedCheck::RunPaused() {
   last_answers_ = std::exchange(answers_, 0);
-  const Topics known = LinkedTopics();
+  const Records records = RecordsOfSource();
   for (const auto& [name, end] : source_ends_) {
-    const auto topic = known.find(name.topic);
-    const int64_t from = topic == known.end() ? 0 : topic->second->partition(name.partition).promoted_at;
-    if (end <= std::max<int64_t>(from, 0) || (topic != known.end() && !IsPromoted(*topic->second))) continue;
-    AddFault(
-        {cluster::kLinkStranded, from < 0 ? absl::StrCat("the source ends at offset ", end,
-                                                         ", and the partition was offline or missing at the promotion")
-                                          : absl::StrCat("the source has offsets ", from, " to ", end - 1,
-                                                         ", which were not copied before the promotion")},
-        name.topic, name.partition);
+    const cluster::LinkedTopic* const record = RecordOf(records, name.topic, end.source_id);
+    if (!IsWatched(record, name.topic)) continue;
+    if (std::string detail = StrandedRecords(record, name.partition, end.offset); !detail.empty())
+      AddFault({cluster::kLinkStranded, std::move(detail)}, name.topic, name.partition);
   }
-  const auto promoted = [this](const auto& entry) { return IsPromoted(*entry.second); };
-  if (std::ranges::none_of(known, promoted)) return source_ends_.clear();
+}
+
+void StrandedCheck::Run() {
+  RunPaused();
+  const auto promoted = [this](const auto& entry) {
+    return entry.second.link == context_.name && entry.second.promoted;
+  };
+  if (std::ranges::none_of(context_.image->links().topics(), promoted)) return source_ends_.clear();
   context_.source->ReadTopics(std::nullopt, Then([this](const absl::StatusOr<SourceTopics>& topics) {
                                 if (topics.ok()) ReadEnds(*topics);
                               }));
 }
 
-StrandedCheck::Topics StrandedCheck::LinkedTopics() const {
-  Topics topics;
+StrandedCheck::Records StrandedCheck::RecordsOfSource() const {
+  Records records;
   for (const auto& [id, topic] : context_.image->links().topics()) {
-    if (topic.link == context_.name || !topics.contains(topic.name)) topics[topic.name] = &topic;
+    const cluster::Link* const link = cluster::Find(context_.image->links().all(), topic.link);
+    if (link != nullptr && link->source_cluster == context_.link().source_cluster) records.emplace(topic.name, &topic);
   }
-  return topics;
+  return records;
+}
+
+const cluster::LinkedTopic* StrandedCheck::RecordOf(const Records& records, const std::string& name,
+                                                    const TopicId& source_id) const {
+  const cluster::LinkedTopic* found = nullptr;
+  for (auto [each, end] = records.equal_range(name); each != end; ++each) {
+    const cluster::LinkedTopic* const record = each->second;
+    if (record->IsReplacedBy(source_id)) continue;
+    if (!record->promoted) return record;
+    if (found == nullptr || record->link == context_.name) found = record;
+  }
+  return found;
+}
+
+bool StrandedCheck::IsWatched(const cluster::LinkedTopic* record, const std::string& name) const {
+  if (record != nullptr) return record->link == context_.name && record->promoted;
+  // A producer that was left behind may have created a topic since. Before the link's end, TopicCopier takes it.
+  return context_.link().ended && context_.selection.HasTopic(name);
 }
 
 void StrandedCheck::ReadEnds(const SourceTopics& topics) {
-  const Topics known = LinkedTopics();
-  const cluster::LinkSelection selection(context_.link());
-  const auto leaders = std::make_shared<std::map<TopicPartition, SourceLeader>>();
+  const Records records = RecordsOfSource();
+  std::map<TopicPartition, SourceLeader> leaders;
+  const auto ids = std::make_shared<std::map<TopicPartition, TopicId>>();
   for (const auto& [name, source] : topics) {
-    // A producer that was left behind may have created a topic since.
-    const bool watched = known.contains(name) ? IsPromoted(*known.at(name)) && !known.at(name)->IsReplacedBy(source.id)
-                                              : context_.link().ended && selection.HasTopic(name);
-    for (int32_t i = 0; watched && i < std::ssize(source.partitions); ++i) (*leaders)[{name, i}] = source.partitions[i];
+    if (!IsWatched(RecordOf(records, name, source.id), name)) continue;
+    for (int32_t i = 0; i < std::ssize(source.partitions); ++i) {
+      leaders[{name, i}] = source.partitions[i];
+      (*ids)[{name, i}] = source.id;
+    }
   }
   std::erase_if(source_ends_, [&](const auto& entry) {
-    return !known.contains(entry.first.topic) && !leaders->contains(entry.first);
+    const auto& [name, end] = entry;
+    const SourceTopic* const now = cluster::Find(topics, name.topic);
+    if (now != nullptr && !now->id.empty() && !end.source_id.empty() && now->id != end.source_id) return true;
+    return !leaders.contains(name) && RecordOf(records, name.topic, end.source_id) == nullptr;
   });
-  for (auto& [broker, request] : RequestsForEnds(*leaders)) {
-    context_.source->Call(broker, std::move(request), {5, 7},
-                          Then([this, leaders](const auto& response, ReceiveBuffer*) {
+  for (auto& [broker, request] : RequestsForEnds(leaders)) {
+    context_.source->Call(broker, std::move(request), Then([this, ids](const auto& response, ReceiveBuffer*) {
                             if (!response.ok()) return;
                             for (const auto& [name, end] : OffsetsIn(*response)) {
-                              if (!leaders->contains(name)) continue;
-                              source_ends_[name] = end;
+                              if (!ids->contains(name)) continue;
+                              source_ends_[name] = {ids->at(name), end};
                               ++answers_;
                             }
                           }));
@@ -72,7 +113,7 @@ void StrandedCheck::ReadEnds(const SourceTopics& topics) {
 void StrandedCheck::CheckInvariants() const {
   Duty::CheckInvariants();
   SYNOD_CHECK(answers_ == 0 || !source_ends_.empty());
-  for (const auto& [name, end] : source_ends_) SYNOD_CHECK(name.partition >= 0 && end >= 0) << name.ToString();
+  for (const auto& [name, end] : source_ends_) SYNOD_CHECK(name.partition >= 0 && end.offset >= 0) << name.ToString();
 }
 
 }  // namespace synod::broker::links

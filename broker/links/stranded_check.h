@@ -17,16 +17,24 @@ class StrandedCheck final : public Duty {
   void CheckInvariants() const override;
 
  private:
-  using Topics = std::map<std::string, const cluster::LinkedTopic*>;
+  using Records = std::multimap<std::string, const cluster::LinkedTopic*>;  // by name
+  struct End {
+    TopicId source_id;
+    int64_t offset = 0;
+  };
 
   void Run() override;
-  // Those of all links, by name.
-  Topics LinkedTopics() const;
-  bool IsPromoted(const cluster::LinkedTopic& topic) const { return topic.link == context_.name && topic.promoted; }
+  // Reports what it has seen before.
+  void RunPaused() override;
+  // Those of all links that have this source.
+  Records RecordsOfSource() const;
+  // The one that answers for the source's topic: one that follows it, or else this link's. Null: it was never copied.
+  const cluster::LinkedTopic* RecordOf(const Records& records, const std::string& name, const TopicId& source_id) const;
+  bool IsWatched(const cluster::LinkedTopic* record, const std::string& name) const;
   void ReadEnds(const SourceTopics& topics);
 
-  std::map<TopicPartition, int64_t> source_ends_;  // the last that were seen
-  int64_t answers_ = 0, last_answers_ = 0;         // in this round and the one before
+  std::map<TopicPartition, End> source_ends_;  // the last that were seen
+  int64_t answers_ = 0, last_answers_ = 0;     // in this round and the one before
 };
 
 }  // namespace synod::broker::links

@@ -254,6 +254,8 @@ void LinkMetrics(const cluster::LinkReports& links, PrometheusText* out) {
   for (const auto& [name, report] : links) out->Add(report.lag.records, {{"link", name}});
   out->Gauge("synod_broker_link_lag_seconds", "Longest time since one of them had all that the source had");
   for (const auto& [name, report] : links) out->Add(report.lag.seconds, {{"link", name}});
+  out->Gauge("synod_broker_link_paused", "1 while `synod link pause` has stopped a link");
+  for (const auto& [name, report] : links) out->Add(int64_t{report.paused ? 1 : 0}, {{"link", name}});
   out->Gauge("synod_broker_link_faults", "Faults of a link's partitions, topics, groups and ACLs, by reason");
   for (const auto& [name, report] : links) {
     for (const auto& [reason, count] : report.fault_counts) out->Add(count, {{"link", name}, {"reason", reason}});

@@ -321,9 +321,9 @@ absl::StatusOr<std::map<std::string, broker::cluster::RecoveryReports>> StoredCl
 
 absl::Status StoredClusterReader::ReadLinks(const std::string& root, kafka::ClusterHealth* health) {
   SYNOD_ASSIGN_OR_RETURN(const auto links,
-                         Children(root + std::string(broker::cluster::kLinksPath), /*with_data=*/false));
+                         Children(root + std::string(broker::cluster::kLinksPath), /*with_data=*/true));
   if (links.empty()) return absl::OkStatus();
-  for (const client::ListEntry& link : links) health->links[link.name] = {};
+  for (const client::ListEntry& link : links) health->links[link.name] = kafka::EmptyLinkReport(link.data.value_or(""));
   SYNOD_ASSIGN_OR_RETURN(const auto reports,
                          Children(root + std::string(broker::cluster::kLinkReportsPath), /*with_data=*/true));
   for (const client::ListEntry& report : reports) {

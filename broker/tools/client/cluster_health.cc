@@ -92,19 +92,26 @@ void AddRefusedWrites(const ClusterHealth& cluster, HealthVerdict* verdict) {
               "See docs/runbooks.md#when-the-clusters-znodes-are-gone."};
 }
 
-// Names one link: the first with a fault, or else the one that is furthest behind.
+// Names one link: the first with a fault, or else a paused one, or else the one that is furthest behind.
 void AddLinkState(const ClusterHealth& cluster, HealthVerdict* verdict) {
   const auto worst = std::ranges::max_element(cluster.links, {}, [](const auto& link) {
-    return std::tuple(!link.second.faults.empty(), link.second.partitions > 0, link.second.lag.seconds);
+    return std::tuple(!link.second.faults.empty(), link.second.paused, link.second.partitions > 0,
+                      link.second.lag.seconds);
   });
   if (worst == cluster.links.end()) return;
   const std::string name = Printable(worst->first);
   const broker::cluster::LinkReport& report = worst->second;
-  if (!report.faults.empty() && verdict->level == "ok")
+  if ((!report.faults.empty() || report.paused) && verdict->level == "ok")
     *verdict = {"warning", "All partitions have a leader.", "See `synod link describe " + name + "`."};
-  if (report.partitions > 0)
-    absl::StrAppend(&verdict->summary, " Link ", name, " is ", report.lag.records, " records and ", report.lag.seconds,
-                    " s behind.");
+  if (report.paused) {
+    absl::StrAppend(&verdict->summary, " Link ", name, " is paused.");
+  } else if (report.lag.at_least && report.lag.records == 0) {
+    absl::StrAppend(&verdict->summary, " Link ", name, " is an unknown number of records",
+                    report.lag.seconds > 0 ? absl::StrCat(" and ", report.lag.seconds, " s") : "", " behind.");
+  } else if (report.partitions > 0) {
+    absl::StrAppend(&verdict->summary, " Link ", name, " is ", report.lag.at_least ? "at least " : "",
+                    report.lag.records, " records and ", report.lag.seconds, " s behind.");
+  }
   if (!report.faults.empty())
     absl::StrAppend(&verdict->summary, " Link ", name, " has a fault: ", report.faults.front().ToString(), ".");
 }
@@ -200,6 +207,11 @@ std::string BrokerNames(const std::set<int32_t>& ids) {
 
 std::string StartAdvice(const std::set<int32_t>& ids) {
   return absl::StrCat("Start ", BrokerNames(ids), ", and check the log for the cause.");
+}
+
+broker::cluster::LinkReport EmptyLinkReport(std::string_view link) {
+  const auto decoded = broker::cluster::DecodeLink(link, /*version=*/-1);
+  return {.paused = decoded.ok() && decoded->paused};
 }
 
 std::optional<std::string> RestoringTopic(std::string_view linked_topic) {

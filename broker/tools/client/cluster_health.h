@@ -91,6 +91,8 @@ struct ClusterHealth {
 std::string BrokerNames(const std::set<int32_t>& ids);
 // "Start broker 1, and check the log for the cause."
 std::string StartAdvice(const std::set<int32_t>& ids);
+// For this content of /synod/links/NAME, before the brokers' reports are added.
+broker::cluster::LinkReport EmptyLinkReport(std::string_view link);
 // The topic's name if this content of /synod/linked_topics/ID is that of an unfinished restore.
 std::optional<std::string> RestoringTopic(std::string_view linked_topic);
 // Oldest first.

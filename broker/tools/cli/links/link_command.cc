@@ -1,17 +1,16 @@
-// The verbs of `synod link`: their arguments, their connections, and those that only show or change znodes.
+// The verbs of `synod link`: their arguments, their connections, and delete and unfence.
 #include "broker/tools/cli/links/link_command.h"
 
 #include <algorithm>
-#include <ostream>
 #include <utility>
 
 #include "broker/cluster/link_rules.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/links/fence.h"
-#include "coordinator/base/printable.h"
+#include "broker/tools/cli/links/queries.h"
+#include "broker/tools/client/call.h"
 #include "coordinator/cli/format.h"
-#include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 
 namespace synod::cli {
@@ -20,97 +19,6 @@ namespace {
 namespace cluster = broker::cluster;
 
 enum LinkNeeds : uint8_t { kLinkReads = 0, kLinkWrites = 1, kLinkBrokers = 2, kLinkSource = 4, kLinkAll = 7 };
-
-JsonValue LinkJson(const StoredLink& link) {
-  const size_t following = link.Following().size();
-  return {{"link", link.name},
-          {"source_cluster", link.link.source_cluster},
-          {"topic_pattern", link.link.topics},
-          {"group_pattern", link.link.groups},
-          {"acls", link.link.acls},
-          {"throttle", link.link.throttle},
-          {"ended", link.link.ended},
-          {"following", following},
-          {"promoted", link.topics.size() - following},
-          {"partitions", link.report.partitions},
-          {"watched_partitions", link.report.watched},
-          {"lag_records", link.report.lag.records},
-          {"lag_seconds", link.report.lag.seconds},
-          {"fault_count", link.report.CountFaults()}};
-}
-
-absl::Status ListLinks(LinkCommand& command) {
-  SYNOD_ASSIGN_OR_RETURN(const auto links, command.store.ReadAll());
-  std::vector<std::vector<std::string>> rows = {
-      {"LINK", "SOURCE", "FOLLOWING", "PROMOTED", "LAG", "SECONDS", "FAULTS"}};
-  for (const auto& [name, link] : links) {
-    const JsonValue json = LinkJson(link);
-    if (command.env.settings.json) command.env.io.out << JsonText(json) << std::endl;
-    rows.push_back({name, link.link.source_cluster});
-    for (const char* key : {"following", "promoted", "lag_records", "lag_seconds", "fault_count"})
-      rows.back().push_back(JsonText(json[key]));
-  }
-  if (links.empty()) command.env.Notice("there are no links; --servers must include the brokers' chroot");
-  if (!links.empty() && !command.env.settings.json) command.env.io.out << AlignedTable(rows) << std::flush;
-  return absl::OkStatus();
-}
-
-absl::Status DescribeLink(LinkCommand& command) {
-  SYNOD_ASSIGN_OR_RETURN(StoredLink link, command.ReadLink());
-  JsonValue json = LinkJson(link);
-  json["topics"] = JsonValue::array();
-  json["faults"] = JsonValue::array();
-  std::vector<std::vector<std::string>> rows = {{"TOPIC", "STATE", "LAG", "SECONDS"}};
-  const bool complete = link.report.lagging.size() < cluster::LinkReport::kTopicsMax;
-  for (const auto& [name, topic] : link.topics) {
-    const bool known = !topic.promoted && (complete || link.report.lagging.contains(name));
-    const cluster::LinkLag lag = known ? link.report.lagging[name] : cluster::LinkLag{-1, -1};
-    const char* const state = topic.promoted ? "promoted" : "following";
-    json["topics"].push_back({{"topic", name},
-                              {"state", state},
-                              {"source_fenced", topic.fenced},
-                              {"lag_records", NullIfNegative(lag.records)},
-                              {"lag_seconds", NullIfNegative(lag.seconds)}});
-    rows.push_back({name, absl::StrCat(state, topic.fenced ? ", source fenced" : ""),
-                    known ? absl::StrCat(lag.records) : "-", known ? absl::StrCat(lag.seconds) : "-"});
-  }
-  std::string faults;
-  for (const cluster::LinkFault& fault : link.report.faults) {
-    json["faults"].push_back({{"reason", fault.reason},
-                              {"topic", fault.topic},
-                              {"partition", NullIfNegative(fault.partition)},
-                              {"detail", fault.detail}});
-    const std::string line = "  " + fault.ToString() + "\n";
-    if (faults.find(line) == std::string::npos) faults += line;
-  }
-  std::ostream& out = command.env.io.out;
-  if (command.env.settings.json) {
-    out << JsonText(json) << std::endl;
-    return absl::OkStatus();
-  }
-  const cluster::Link& settings = link.link;
-  out << "Source cluster: " << Printable(settings.source_cluster) << "\nTopics:         " << Printable(settings.topics)
-      << (settings.ended ? " (no new ones, because the link was promoted)" : "")
-      << "\nGroups:         " << Printable(settings.groups)
-      << "\nACLs:           " << (settings.acls && !settings.ended ? "copied" : "not copied")
-      << "\nThrottle:       " << (settings.throttle > 0 ? HumanBytes(settings.throttle) + "/s for each broker" : "none")
-      << "\nLag:            " << Grouped(link.report.lag.records) << " records and " << link.report.lag.seconds
-      << " s, in the " << link.report.partitions << " partitions whose leaders have reported\n";
-  if (link.Following().size() < link.topics.size())
-    out << "Late writes:    the source answers for " << link.report.watched << " promoted partitions\n";
-  if (rows.size() > 1) out << "\n" << AlignedTable(rows);
-  if (!faults.empty()) out << "\nFaults (" << link.report.CountFaults() << "):\n" << faults;
-  out.flush();
-  return absl::OkStatus();
-}
-
-absl::Status AlterLink(LinkCommand& command) {
-  const LinkOptions& o = command.options;
-  SYNOD_RETURN_IF_ERROR(
-      command.store.Change(o.name, {}, nullptr, [&o](cluster::Link* link) { link->throttle = o.link.throttle; }));
-  command.Say("done", "Changed the throttle of link " + o.name + ".");
-  return absl::OkStatus();
-}
 
 // Only a link's znodes keep its fences from being copied.
 absl::Status CheckFencesStayHidden(LinkStore& store, const StoredLink& link) {
@@ -148,11 +56,25 @@ absl::Status DeleteLink(LinkCommand& command) {
   return absl::OkStatus();
 }
 
+// A setting goes with its topic, but an ACL stays.
+absl::Status UnfenceDeletedTopics(BrokerConnections& source, const std::vector<std::string>& topics) {
+  SYNOD_ASSIGN_OR_RETURN(kafka::Acls fences, source.AskAny([](kafka::KafkaConnection& to) {
+    return kafka::DescribeAcls(to, FenceAclOf(std::nullopt));
+  }));
+  if (fences.outcome.error_code == Code(broker::ErrorCode::kSecurityDisabled)) return absl::OkStatus();
+  if (fences.outcome.error_code != 0) return kafka::Refusal("cannot list the source's ACLs", fences.outcome.error_code);
+  std::erase_if(fences.acls, [&topics](const KafkaAcl& acl) { return !std::ranges::binary_search(topics, *acl.name); });
+  absl::Status status;
+  if (!fences.acls.empty()) DeleteKafkaAcls(source, fences.acls, &status);
+  return status;
+}
+
 absl::Status UnfenceLink(LinkCommand& command) {
   const LinkOptions& o = command.options;
   SYNOD_ASSIGN_OR_RETURN(const StoredLink link, command.ReadLink());
   SYNOD_RETURN_IF_ERROR(link.Select(o.topics).status());
-  std::vector<std::string> topics;
+  const kafka::Topics& at_source = command.source->metadata().topics;
+  std::vector<std::string> topics, present, deleted;
   for (const auto& [name, topic] : link.topics) {
     if (!topic.fenced || (!o.topics.empty() && std::ranges::count(o.topics, name) == 0)) continue;
     if (topic.promoted && !o.force)
@@ -160,24 +82,37 @@ absl::Status UnfenceLink(LinkCommand& command) {
           "topic " + name +
           " is promoted, so both clusters would accept writes; add --force if its producers go back to the source");
     topics.push_back(name);
+    (at_source.contains(name) && !topic.IsReplacedBy(IdOfTopic(at_source.at(name))) ? present : deleted)
+        .push_back(name);
   }
   if (topics.empty()) {
     command.Say("done", "The link has set no such fence.");
     return absl::OkStatus();
   }
-  SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), topics));
-  SYNOD_RETURN_IF_ERROR(fence.Set(false));
+  if (!present.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), present));
+    SYNOD_RETURN_IF_ERROR(fence.Set(false));
+  }
+  if (!deleted.empty()) SYNOD_RETURN_IF_ERROR(UnfenceDeletedTopics(*command.source, deleted));
   SYNOD_RETURN_IF_ERROR(command.store.Change(o.name, topics, [](StoredLink::Topic* topic, auto*) {
     topic->fenced = false;
     return absl::OkStatus();
   }));
-  command.Say("done", "Writable at the source again: " + SomeNames(topics) + ".");
+  if (!deleted.empty())
+    command.Say("done", "The source no longer lists the topics that were fenced as " + SomeNames(deleted) +
+                            ", and has no fence ACL for them.");
+  if (!present.empty()) command.Say("done", "Writable at the source again: " + SomeNames(present) + ".");
   return absl::OkStatus();
 }
 
 int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Status (*action)(LinkCommand&)) {
   if (const absl::Status patterns = cluster::LinkSelection(o.link).status(); !patterns.ok())
     return env.UsageError(std::string(patterns.message()));
+  if (action == &AlterLink) {
+    if (!o.changes_throttle && o.topic_change.empty() && o.group_change.empty())
+      return env.UsageError("give --throttle, or an option that adds or excludes topics or groups");
+    if (!o.source_config.empty()) needs = kLinkAll;
+  }
   client::BlockingClient* const client = (needs & kLinkWrites) != 0 ? env.Session() : env.Reader();
   if (client == nullptr) return kExitUsage;
   LinkCommand command{env, o, LinkStore(client)};
@@ -201,6 +136,23 @@ int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Sta
   }
   const absl::Status status = action(command);
   return status.ok() ? kExitOk : env.Fail(status);
+}
+
+// It may be repeated. CLI11 would take "[ab]" for a list if it filled the vector itself.
+void AddLinkPatterns(CLI::App* verb, const std::string& name, std::vector<std::string>* patterns,
+                     const std::string& description) {
+  const auto take = [patterns](std::string& text) -> std::string {
+    patterns->push_back(text);
+    return text.empty() ? "the pattern is empty"
+                        : std::string(cluster::LinkSelection(cluster::Link{.topics = text}).status().message());
+  };
+  verb->add_option(name)->description(description)->type_name("REGEX")->take_all()->check(CLI::Validator(take, ""));
+}
+
+void AddSelectionChange(CLI::App* verb, const std::string& kind, SelectionChange* change, const char* exclusion) {
+  AddLinkPatterns(verb, "--add-" + kind, &change->add, "Also copy the " + kind + " whose whole names match");
+  AddLinkPatterns(verb, "--exclude-" + kind, &change->exclude, exclusion);
+  AddLinkPatterns(verb, "--stop-excluding-" + kind, &change->stop_excluding, "Remove an exclusion, given as it was");
 }
 
 CLI::Option* AddLinkThrottle(CLI::App* verb, int64_t* rate) {
@@ -255,6 +207,8 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
       ->required();
   create->add_option("--groups", o->link.groups, "The same for the groups whose offsets are copied; default: all")
       ->type_name("REGEX");
+  AddLinkPatterns(create, "--exclude-topics", &o->link.excluded_topics, "Leave out these topics; may be repeated");
+  AddLinkPatterns(create, "--exclude-groups", &o->link.excluded_groups, "Leave out these groups; may be repeated");
   create->add_flag("--acls", o->link.acls, "Make all ACLs of topics, groups and transactional IDs those of the source");
   create->add_option("--replication-factor", o->link.replication_factor, "Of new topics; default: the source's")
       ->check(CLI::Range(1, INT16_MAX).description(""));
@@ -263,8 +217,22 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
   create->add_flag("--check", o->check, "Only print what would not be copied, or would behave differently");
   create->add_flag("-f,--force", o->force, "Create the link although the check finds errors");
   add("list", kLinkReads, &ListLinks, "List the links with their lag");
-  add("describe", kLinkReads, &DescribeLink, "Print a link's topics, lag and faults");
-  AddLinkThrottle(add("alter", kLinkWrites, &AlterLink, "Change a link's throttle"), &o->link.throttle)->required();
+  CLI::App* describe = add("describe", kLinkReads, &DescribeLink, "Print a link's state, topics, lag and faults");
+  describe->add_option("TOPIC", o->topics, "Default: all topics of the link");
+  describe->add_flag("--partitions", o->partitions,
+                     "Also each partition. A lag of - is unknown, and >=N is a lower bound");
+  describe->add_flag("--groups", o->groups,
+                     "Also the groups' offsets at the source and here, as the link last saw them");
+  CLI::App* alter = add("alter", kLinkWrites, &AlterLink, "Add or exclude topics and groups, or change the throttle");
+  AddSelectionChange(alter, "topics", &o->topic_change, "Stop copying these topics; their copies stay, read-only");
+  AddSelectionChange(alter, "groups", &o->group_change, "Stop copying these groups; their offsets stay");
+  AddLinkThrottle(alter, &o->link.throttle)->each([o](const std::string&) { o->changes_throttle = true; });
+  alter->add_option("--source-config", o->source_config, "Check the added topics at the source, as create does")
+      ->type_name("FILE");
+  alter->add_flag("--check", o->check, "Only print what would happen");
+  alter->add_flag("-f,--force", o->force, "Change the link although the check finds errors");
+  add("pause", kLinkWrites, &PauseLink, "Stop copying records, topics, offsets and ACLs; the topics stay read-only");
+  add("resume", kLinkWrites, &ResumeLink, "Continue a paused link");
   CLI::App* promote = add("promote", kLinkAll, &PromoteLink,
                           "Fence the source, wait until both sides are equal, and make the topics writable");
   promote->add_flag("--fenced", o->fenced, "Set no fence, because you have stopped the source's producers");
@@ -289,8 +257,8 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
   CLI::App* failover = add("failover", kLinkWrites | kLinkBrokers, &FailOverLink,
                            "Make the topics writable without the source; uncopied records are lost");
   failover->add_flag("-f,--force", o->force, "Also stale topics, which may hold deleted keys");
-  CLI::App* rewind =
-      add("rewind", kLinkAll, &RewindLink, "Cut the records that the source does not have from diverged partitions");
+  CLI::App* rewind = add("rewind", kLinkAll, &RewindLink,
+                         "Repair diverged and stale partitions: cut what the source lacks, or copy them again");
   CLI::App* unfence =
       add("unfence", kLinkWrites | kLinkSource, &UnfenceLink, "Remove the fence that promote has set at the source");
   unfence->add_flag("-f,--force", o->force, "Also for topics that are writable here");

@@ -13,6 +13,12 @@
 
 namespace synod::cli {
 
+// Regular expressions for topics, or for groups.
+struct SelectionChange {
+  std::vector<std::string> add, exclude, stop_excluding;
+  bool empty() const { return add.empty() && exclude.empty() && stop_excluding.empty(); }
+};
+
 struct LinkOptions {
   std::string name;
   std::vector<std::string> topics;
@@ -20,6 +26,8 @@ struct LinkOptions {
   std::string new_name;  // of a reversed link
   Settings source_ensemble;
   broker::cluster::Link link{.groups = ".*"};
+  SelectionChange topic_change, group_change;
+  bool changes_throttle = false, partitions = false, groups = false;
   bool attach = false, check = false, execute = false, force = false;
   bool fenced = false, active_groups = false, producers_restarted = false;
   int64_t max_lag = 1'000'000;
@@ -44,6 +52,11 @@ StoredLink::Topic AttachedTopic(const std::string& link, const std::string& name
 // FailedPrecondition: a link of another name has one of its topics, or copies ACLs too. create.cc
 absl::Status CheckOtherLinks(LinkStore& store, const StoredLink& wanted);
 
+absl::Status ListLinks(LinkCommand& command);     // describe.cc
+absl::Status DescribeLink(LinkCommand& command);  // describe.cc
+absl::Status AlterLink(LinkCommand& command);     // alter.cc
+absl::Status PauseLink(LinkCommand& command);     // alter.cc
+absl::Status ResumeLink(LinkCommand& command);    // alter.cc
 absl::Status CreateLink(LinkCommand& command);    // create.cc
 absl::Status PromoteLink(LinkCommand& command);   // promote.cc
 absl::Status FailOverLink(LinkCommand& command);  // failover.cc

@@ -1,11 +1,9 @@
 #include "broker/tools/cli/links/stored_link.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_groups.h"
-#include "broker/cluster/link_rules.h"
 #include "broker/cluster/store.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/status_macros.h"
@@ -32,71 +30,15 @@ void DeleteSeenGroups(const std::string& link, std::vector<client::Operation>* o
 
 }  // namespace
 
-std::vector<std::string> StoredLink::Following() const {
-  std::vector<std::string> names;
-  for (const auto& [topic_name, topic] : topics) {
-    if (!topic.promoted) names.push_back(topic_name);
-  }
-  return names;
-}
-
-const StoredLink::Topic* StoredLink::Of(const std::string& topic, const broker::TopicId& source_id) const {
-  const auto found = topics.find(topic);
-  return found == topics.end() || found->second.IsReplacedBy(source_id) ? nullptr : &found->second;
-}
-
-absl::StatusOr<std::vector<std::string>> StoredLink::Select(const std::vector<std::string>& names) const {
-  for (const std::string& topic : names) {
-    if (!topics.contains(topic))
-      return absl::NotFoundError(
-          absl::StrCat("link ", name, " has no topic ", topic, "; see `synod link describe ", name, "`"));
-  }
-  std::vector<std::string> selected = Following();
-  std::erase_if(selected,
-                [&](const std::string& topic) { return !names.empty() && std::ranges::count(names, topic) == 0; });
-  return selected;
-}
-
-absl::StatusOr<std::map<std::string, StoredLink>> LinkStore::ReadAll() {
-  SYNOD_ASSIGN_OR_RETURN(const auto link_nodes, Children(cluster::kLinksPath));
-  SYNOD_ASSIGN_OR_RETURN(const auto topic_nodes, Children(cluster::kLinkedTopicsPath));
-  SYNOD_ASSIGN_OR_RETURN(const auto report_nodes, Children(cluster::kLinkReportsPath));
-  SYNOD_ASSIGN_OR_RETURN(const auto online, Children(cluster::kBrokerIdsPath));
-  std::map<std::string, StoredLink> links;
-  cluster::LinkReports reports;
-  for (const client::ListEntry& node : link_nodes) {
-    const auto link = cluster::DecodeLink(node.data.value_or(""), node.stat->version);
-    if (!link.ok())
-      return absl::DataLossError(absl::StrCat(cluster::LinkPath(node.name), ": ", link.status().message()));
-    links[node.name] = {node.name, *link};
-    reports[node.name] = {};
-  }
-  for (const client::ListEntry& node : topic_nodes) {
-    broker::TopicId id;
-    if (!broker::TopicId::Parse(node.name, &id)) continue;
-    const auto topic = cluster::DecodeLinkedTopic(node.data.value_or(""), node.stat->version);
-    if (!topic.ok())
-      return absl::DataLossError(absl::StrCat(cluster::LinkedTopicPath(id), ": ", topic.status().message()));
-    if (links.contains(topic->link)) links[topic->link].topics[topic->name] = {*topic, id};
-  }
-  for (const client::ListEntry& node : report_nodes) {
-    if (std::ranges::count(online, node.name, &client::ListEntry::name) > 0)
-      cluster::AddLinkReports(node.data.value_or(""), &reports);
-  }
-  for (auto& [name, link] : links) {
-    link.report = std::move(reports[name]);
-    const cluster::LinkSelection selection(link.link);
-    for (auto& [topic_name, topic] : link.topics)
-      topic.excluded = !topic.promoted && selection.ExcludesTopic(topic_name);
-  }
-  return links;
-}
-
-absl::StatusOr<StoredLink> LinkStore::Read(const std::string& name) {
-  SYNOD_ASSIGN_OR_RETURN(auto links, ReadAll());
-  if (links.contains(name)) return std::move(links[name]);
-  return absl::NotFoundError("link " + name +
-                             " does not exist; see `synod link list`, with the brokers' chroot in --servers");
+kafka::ChildReader LinkStore::Reader() {
+  return [this](std::string_view path) -> absl::StatusOr<std::vector<kafka::ChildZnode>> {
+    SYNOD_ASSIGN_OR_RETURN(auto entries, Children(path));
+    std::vector<kafka::ChildZnode> nodes;
+    nodes.reserve(entries.size());
+    for (client::ListEntry& entry : entries)
+      nodes.push_back({std::move(entry.name), std::move(entry.data).value_or(""), entry.stat->version});
+    return nodes;
+  };
 }
 
 absl::Status LinkStore::CheckLinkChanges() {

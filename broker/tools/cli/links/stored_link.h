@@ -8,30 +8,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "broker/cluster/link_report.h"
-#include "broker/cluster/link_znodes.h"
 #include "broker/tools/cli/cluster_znodes.h"
+#include "broker/tools/client/link_state.h"
 
 namespace synod::cli {
 
-struct StoredLink {
-  struct Topic : broker::cluster::LinkedTopic {
-    broker::TopicId id;
-    bool excluded = false;  // it follows, but gets nothing from the source
-  };
-  std::string name;
-  broker::cluster::Link link;
-  // A link has one record for a name: that of a promoted topic goes when a new topic of its name is copied.
-  std::map<std::string, Topic> topics;
-  broker::cluster::LinkReport report;  // of the brokers that are online
-
-  // Also the excluded ones.
-  std::vector<std::string> Following() const;
-  // The record of the source's topic with this name and id. Null: there is none, or it is that of an earlier topic.
-  const Topic* Of(const std::string& topic, const broker::TopicId& source_id) const;
-  // Those of `names` that follow, or all such if there are no names. NotFound: one is not the link's.
-  absl::StatusOr<std::vector<std::string>> Select(const std::vector<std::string>& names) const;
-};
+using kafka::StoredLink;
 
 class LinkStore : public ClusterZnodes {
  public:
@@ -40,8 +22,9 @@ class LinkStore : public ClusterZnodes {
 
   using ClusterZnodes::ClusterZnodes;
 
-  absl::StatusOr<std::map<std::string, StoredLink>> ReadAll();
-  absl::StatusOr<StoredLink> Read(const std::string& name);
+  kafka::ChildReader Reader();
+  absl::StatusOr<std::map<std::string, StoredLink>> ReadAll() { return kafka::ReadStoredLinks(Reader()); }
+  absl::StatusOr<StoredLink> Read(const std::string& name) { return kafka::ReadStoredLink(Reader(), name); }
 
   // FailedPrecondition: the feature link.changes is not enabled.
   absl::Status CheckLinkChanges();
