@@ -62,6 +62,8 @@ POST /group/offsets?name={IDLE_GROUP}
 GET /traffic
 GET /transactions
 GET /acls
+GET /links
+GET /link?name=missing
 POST /broker/settings?id=1
 GET /broker/settings?id=1
 POST /topic/partitions?name=topic-{{session}}&total=2

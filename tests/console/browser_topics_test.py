@@ -8,7 +8,7 @@ from kafka import KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.structs import OffsetAndMetadata
 
 from tests.harness.browser import NARROW, WIDE, Browser, Keys, checked
-from tests.harness.console_api import TOKEN, WRITE, alone, check, equal, main
+from tests.harness.console_api import TOKEN, WRITE, Api, Site, alone, check, equal, main
 from tests.harness.transactional import Producer
 
 HTML = "<img src=x onerror=alert(1)>"
@@ -24,7 +24,7 @@ def setup(site):
 def with_topics(site):
     """The topic "orders" is only read. A test that writes has a topic of its own."""
     state = setup(site)
-    state.brokers = site.start_brokers([1, 2])
+    state.brokers = site.start_brokers([1, 2], {"synod.link.config.dir": site.path, "synod.link.sync.interval.ms": 200})
     state.bootstrap = ",".join(broker.address for broker in state.brokers)
     for topic in ("lagging", "live", "orders", "payments"):
         site.synod("--brokers", state.bootstrap, "topic", "create", topic, "--partitions", 2, "--replication-factor", 2,
@@ -265,6 +265,43 @@ def an_administrator_creates_a_topic_produces_and_repairs_a_group(state):
     equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from names and values")
 
 
+@checked
+def a_link_shows_its_faults_partitions_and_offsets(state):
+    browser, site, source = state.browser, state.site, Site(f"{state.site.path}-source", 22500)
+    site.cleanup.callback(lambda: [host.stop() for host in source.hosts()])
+    source.start_ensemble(1)
+    (broker,) = source.start_brokers([1])
+    for topic in ("copied", "orders"):
+        source.synod("topic", "create", topic, "--partitions", 2)
+    with contextlib.closing(KafkaConsumer(bootstrap_servers=broker.address, group_id=GROUP + "-east", enable_auto_commit=False)) as consumer:
+        consumer.commit({TopicPartition("copied", 1): OffsetAndMetadata(7, "")})
+    config = Path(site.path, "east.properties")
+    config.write_text(f"bootstrap.servers={broker.address}\n", encoding="utf-8")
+    site.synod("link", "create", "east", "--topics", ".*", "--exclude-groups", HTML, "--source-config", config, "--force", admin=True)
+
+    browser.open(state.server, "/ui/brokers")
+    browser.click("link", "Links")
+    see_column(browser, "Links", 1, ["1 fault"])
+    browser.click("link", "east")
+    see_column(browser, "Faults", 1, ["orders"])
+    see_column(browser, "Topics", 2, ["0"])
+    see_column(browser, "Groups", 0, [GROUP + "-east"])
+    browser.see(f"except {HTML}")
+    equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from names")
+    browser.click("link", GROUP + "-east")
+    see_column(browser, "Offsets", 3, ["7"])
+    browser.back()
+    browser.click("link", "copied")
+    see_column(browser, "Partitions", 2, ["0", "0"])
+    site.synod("link", "pause", "east", admin=True)
+    see_column(browser, "Partitions", 2, ["unknown", "unknown"])
+
+    api = Api(state.server)
+    equal([link["state"] for link in api.get("/links")["links"]], ["paused"])
+    equal([len(group["offsets"]) for group in api.get("/link", name="east", topic="copied")["groups"]], [1])
+    api.fails(404, "NotFound", "GET", "/link", name="../east")
+
+
 if __name__ == "__main__":
     sys.exit(main(
         "console-browser-topics",
@@ -272,5 +309,6 @@ if __name__ == "__main__":
         (with_topics, [a_topic_shows_its_partitions_and_settings, records_are_read_from_the_end_an_offset_or_a_time,
                        a_time_means_the_same_when_it_is_pasted_into_synod, new_records_appear_live_and_stay_text,
                        aborted_records_are_shown_only_on_request, lag_rises_and_falls, tables_sort_and_the_keyboard_finds_things]),
-        (with_topics, [a_search_stops_at_its_limits_and_continues, an_administrator_creates_a_topic_produces_and_repairs_a_group]),
+        (with_topics, [a_search_stops_at_its_limits_and_continues, an_administrator_creates_a_topic_produces_and_repairs_a_group,
+                       a_link_shows_its_faults_partitions_and_offsets]),
         *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/tools/client/link_json.h"
 #include "broker/tools/console/change_request.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/records.h"
@@ -56,7 +57,15 @@ struct KafkaClient {
   topics::Groups groups;
   topics::Traffic traffic;
   std::shared_ptr<schemas::RecordDecoder> decoder;
+  topics::CachedByName<Json> links;  // by request
 };
+
+absl::StatusOr<Json> LinksView(KafkaClient& client) {
+  SYNOD_ASSIGN_OR_RETURN(const auto links, client.links.Get("", [&client] {
+    return kafka::LinkSummariesJson(client.cluster.registry().Reader());
+  }));
+  return Json{{"links", *links}};
+}
 
 // Limits how many expensive requests run at once.
 class Slots {
@@ -179,6 +188,21 @@ class BrokersApi final : public KafkaApi {
     const std::string name = parameters.Text("name").value_or("");
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     return Respond(call, [&](KafkaClient& client) { return TrafficView(client.cluster, client.traffic, name); });
+  }
+
+  http::Response Link(const Call& call) {
+    Parameters parameters(call.request);
+    kafka::LinkQuery query{.link = parameters.RequiredText("name"), .group = parameters.Text("group"), .groups = true};
+    if (std::optional<std::string> topic = parameters.Text("topic")) query.topics = {*std::move(topic)};
+    query.partitions = !query.topics.empty();
+    query.offsets = query.partitions || query.group.has_value();
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    return Respond(call, [&](KafkaClient& client) -> absl::StatusOr<Json> {
+      const Json key = {query.link, query.topics, query.offsets, query.group.has_value(), query.group.value_or("")};
+      const auto load = [&] { return kafka::LinkJson(client.cluster.registry().Reader(), query); };
+      SYNOD_ASSIGN_OR_RETURN(const auto link, client.links.Get(JsonLine(key), load));
+      return *link;
+    });
   }
 
   http::Response BrokerSettings(const Call& call) {
@@ -323,6 +347,8 @@ std::vector<Endpoint> BrokersApi::Endpoints() {
       change("POST", "/broker/settings", topics::ReadBrokerSettings),
       get("/broker/settings", [this](const Call& call) { return BrokerSettings(call); }),
       get("/acls", Handler(false, [](KafkaClient& client, Name) { return AclsView(client.cluster); })),
+      get("/links", Handler(false, [](KafkaClient& client, Name) { return LinksView(client); })),
+      get("/link", [this](const Call& call) { return Link(call); }),
       get("/brokers", Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),
       get("/topics", Handler(false, [](KafkaClient& client, Name) { return TopicsView(client.cluster); })),
       get("/topic", Handler(true, [](KafkaClient& client, Name name) { return TopicView(client.cluster, name); })),

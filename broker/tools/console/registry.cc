@@ -107,7 +107,9 @@ kafka::BrokerConditions Registry::Conditions(const Metadata& metadata) const {
 
 broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions& brokers) const {
   broker::cluster::LinkReports links;
-  const auto add_link = [&](const service::ListEntry& entry) { links[entry.name] = {}; };
+  const auto add_link = [&](const service::ListEntry& entry) {
+    links[entry.name] = kafka::EmptyLinkReport(entry.data.value_or(""));
+  };
   const auto add_report = [&](const service::ListEntry& entry) {
     if (int32_t id = 0; absl::SimpleAtoi(entry.name, &id) && brokers.contains(id))
       broker::cluster::AddLinkReports(entry.data.value_or(""), &links);
@@ -115,6 +117,20 @@ broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions
   if (!brokers.empty() && ForEachChild(broker::cluster::kLinksPath, add_link).ok())
     ForEachChild(broker::cluster::kLinkReportsPath, add_report).IgnoreError();
   return links;
+}
+
+kafka::ChildReader Registry::Reader() const {
+  return [this](std::string_view path) -> absl::StatusOr<std::vector<kafka::ChildZnode>> {
+    std::vector<kafka::ChildZnode> nodes;
+    const absl::Status status = ForEachChild(path, [&nodes](const service::ListEntry& entry) {
+      nodes.push_back({entry.name, entry.data.value_or("")});
+    });
+    if (absl::IsFailedPrecondition(status))
+      return absl::PermissionDeniedError(
+          absl::StrCat("an ACL hides ", chroot_, Sv(path), " from the console; use `synod link describe`"));
+    if (!status.ok() && !absl::IsNotFound(status)) return status;
+    return nodes;
+  };
 }
 
 std::set<std::string> Registry::Restoring(const Metadata& metadata) const {

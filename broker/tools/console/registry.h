@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/tools/client/cluster_health.h"
+#include "broker/tools/client/link_state.h"
 #include "broker/tools/console/requests.h"
 #include "coordinator/runtime/http/loop_caller.h"
 #include "coordinator/server/service/request.h"
@@ -32,6 +33,8 @@ class Registry {
   kafka::BrokerConditions Conditions(const Metadata& metadata) const;
   // What those brokers report about the links to other clusters.
   broker::cluster::LinkReports LinkReports(const kafka::BrokerConditions& brokers) const;
+  // For the pages of links. It is valid as long as this object.
+  kafka::ChildReader Reader() const;
   // The topics of `metadata` whose restore has not ended.
   std::set<std::string> Restoring(const Metadata& metadata) const;
   // Oldest first. NotFound: no broker has ever registered under this chroot, so the list may be elsewhere.

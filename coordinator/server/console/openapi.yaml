@@ -479,6 +479,24 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/KafkaAcls"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /links:
+    get:
+      summary: The links that copy topics from other clusters
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Links"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /link:
+    get:
+      summary: A link with its topics, faults and groups, as `synod link describe --json` prints it
+      x-access: read
+      parameters:
+        - $ref: "#/components/parameters/name"
+        - {name: topic, in: query, description: "Only this topic, with its partitions and the groups' offsets in it", schema: {type: string}}
+        - {name: group, in: query, description: "Only this group, with its offsets", schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+        default: {$ref: "#/components/responses/Error"}
 
 components:
   securitySchemes:
@@ -1159,6 +1177,126 @@ components:
         enabled: {type: boolean, description: False if the brokers have no authorizer}
         acls: {type: array, items: {$ref: "#/components/schemas/KafkaAcl"}}
         complete: {type: boolean, description: "False if there are more than 10,000"}
+    Links:
+      type: object
+      required: [links]
+      properties:
+        links: {type: array, items: {$ref: "#/components/schemas/LinkSummary"}}
+    LinkSummary:
+      type: object
+      required: [link, state, source_cluster, topic_pattern, group_pattern, excluded_topics, excluded_groups, acls, throttle, ended, following,
+                 excluded, promoted, partitions, expected_partitions, watched_partitions, fault_count, lag_records, lag_seconds, lag_complete]
+      properties:
+        link: {type: string}
+        state: {type: string, enum: [copying, paused, promoted]}
+        source_cluster: {type: string}
+        topic_pattern: {type: string}
+        group_pattern: {type: string}
+        excluded_topics: {type: array, items: {type: string}}
+        excluded_groups: {type: array, items: {type: string}}
+        acls: {type: boolean}
+        throttle: {type: integer, description: "Bytes a second for each broker; 0: no limit"}
+        ended: {type: boolean, description: It adds no topics and copies no ACLs}
+        following: {type: integer, description: Read-only topics}
+        excluded: {type: integer, description: Those of them that get nothing}
+        promoted: {type: integer}
+        partitions: {type: integer, description: Those whose leaders have reported}
+        expected_partitions: {type: integer}
+        watched_partitions: {type: integer, description: Promoted partitions for which the source answers}
+        fault_count: {type: integer}
+        lag_records: {type: integer}
+        lag_seconds: {type: integer, description: Since the copy last had all that the source had}
+        lag_complete: {type: boolean, description: "False: both are lower bounds"}
+    Link:
+      type: object
+      description: It begins with the members of LinkSummary
+      required: [link, state, source_cluster, topic_pattern, group_pattern, excluded_topics, excluded_groups, acls, throttle, ended, following,
+                 excluded, promoted, partitions, expected_partitions, watched_partitions, fault_count, lag_records, lag_seconds, lag_complete, topics,
+                 faults, unlisted_faults, group_offsets, groups]
+      properties:
+        link: {type: string}
+        state: {type: string, enum: [copying, paused, promoted]}
+        source_cluster: {type: string}
+        topic_pattern: {type: string}
+        group_pattern: {type: string}
+        excluded_topics: {type: array, items: {type: string}}
+        excluded_groups: {type: array, items: {type: string}}
+        acls: {type: boolean}
+        throttle: {type: integer}
+        ended: {type: boolean}
+        following: {type: integer}
+        excluded: {type: integer}
+        promoted: {type: integer}
+        partitions: {type: integer}
+        expected_partitions: {type: integer}
+        watched_partitions: {type: integer}
+        fault_count: {type: integer}
+        lag_records: {type: integer}
+        lag_seconds: {type: integer}
+        lag_complete: {type: boolean}
+        topics: {type: array, items: {$ref: "#/components/schemas/LinkedTopic"}}
+        faults:
+          type: array
+          items:
+            type: object
+            required: [reason, topic, partition, detail]
+            properties:
+              reason: {type: string}
+              topic: {type: string, description: "Empty: the whole link"}
+              partition: {type: [integer, "null"]}
+              detail: {type: string}
+        unlisted_faults: {type: integer}
+        group_offsets:
+          type: object
+          required: [read_ms, listed, differing, unlisted]
+          properties:
+            read_ms: {type: [integer, "null"], description: "When all groups were last read at the source; null: unknown"}
+            listed: {type: integer}
+            differing: {type: integer, description: Of the listed groups}
+            unlisted: {type: integer}
+        groups: {type: array, items: {$ref: "#/components/schemas/LinkedGroup"}}
+    LinkedTopic:
+      type: object
+      required: [topic, state, source_fenced, fault, deleted, lag_records, lag_seconds, lag_complete]
+      properties:
+        topic: {type: string}
+        state: {type: string, enum: [following, paused, excluded, promoted]}
+        source_fenced: {type: boolean}
+        fault: {type: [string, "null"], description: The reason of its first listed fault}
+        deleted: {type: boolean, description: "Here, after its promotion"}
+        partitions: {type: array, items: {$ref: "#/components/schemas/LinkedPartition"}}
+        lag_records: {type: [integer, "null"], description: "Null: unknown"}
+        lag_seconds: {type: [integer, "null"]}
+        lag_complete: {type: boolean, description: "False: both are lower bounds"}
+    LinkedPartition:
+      type: object
+      required: [partition, state, fault, promoted_at, lag_records, lag_seconds, lag_complete]
+      properties:
+        partition: {type: integer}
+        state: {type: string, enum: [following, paused, excluded, promoted, unconfirmed, stale]}
+        fault: {type: [string, "null"]}
+        promoted_at: {type: [integer, "null"], description: Its end offset at the promotion}
+        lag_records: {type: [integer, "null"], description: "Null: unknown"}
+        lag_seconds: {type: [integer, "null"]}
+        lag_complete: {type: boolean, description: "False: both are lower bounds"}
+    LinkedGroup:
+      type: object
+      required: [group, refused, partitions, differing]
+      properties:
+        group: {type: string}
+        refused: {type: boolean, description: "The source did not give its offsets, so these are older or missing"}
+        partitions: {type: integer}
+        differing: {type: integer}
+        offsets: {type: array, items: {$ref: "#/components/schemas/LinkedOffset"}}
+    LinkedOffset:
+      type: object
+      required: [topic, partition, source, here, state]
+      properties:
+        topic: {type: string}
+        partition: {type: integer}
+        source: {type: [integer, "null"]}
+        here: {type: [integer, "null"]}
+        state: {type: string, description: "`same`, or why the two differ"}
     KafkaAcl:
       type: object
       required: [resource_type, name, prefixed, principal, permission, operation, host]

@@ -3,6 +3,7 @@ import type { FunctionComponent } from "preact";
 import { AclsPage } from "../kafka/AclsPage";
 import { BrokersPage } from "../kafka/BrokersPage";
 import { GroupPage, GroupsPage } from "../kafka/GroupPages";
+import { LinkPage, LinksPage } from "../kafka/LinkPages";
 import { TopicPage, TopicsPage } from "../kafka/TopicPages";
 import { LoadPage } from "../load/LoadPage";
 import { SessionPage, SessionsPage } from "../load/SessionPages";
@@ -25,6 +26,8 @@ export const PAGES: Page[] = [
   { name: "session", section: "Sessions", view: SessionPage },
   { name: "brokers", section: "Brokers", view: BrokersPage },
   { name: "acls", section: "Brokers", view: AclsPage },
+  { name: "links", section: "Brokers", view: LinksPage },
+  { name: "link", section: "Brokers", view: LinkPage },
   { name: "topics", section: "Topics", view: TopicsPage },
   { name: "topic", section: "Topics", view: TopicPage },
   { name: "groups", section: "Groups", view: GroupsPage },

@@ -77,6 +77,7 @@ export function BrokersPage(): JSX.Element {
   return (
     <>
       <PageHeader title={id === undefined ? "Brokers" : `Broker ${id}`} heading={id && <><a href={href("brokers")}>Brokers</a> / <Text value={id} /></>}>
+        <a class="button" href={href("links")}>Links</a>
         <a class="button" href={href("acls")}>Kafka ACLs</a>
       </PageHeader>
       <Loaded of={polled}>
