@@ -1,4 +1,5 @@
 """Group offsets over a link (C6): a group that is set back, and the groups that `link failover` names."""
+import re
 import sys
 
 from tests.harness.kafka_sites import SynodSite, wait
@@ -17,7 +18,7 @@ def wait_for_offset(site, group, offset, topic="orders"):
 
 def skipping(said):
     """The reasons in the output of `link failover`, by group."""
-    return dict(line.removeprefix("warning: group ").split(" may skip records: ") for line in said.splitlines() if " may skip records: " in line)
+    return dict(re.findall(r"warning: group (.*) may skip records: (.*)", said))
 
 
 def test_failover_names_the_groups_that_would_skip_records(tmp_path):
@@ -45,7 +46,7 @@ def test_failover_names_the_groups_that_would_skip_records(tmp_path):
         wait(lambda: set(skipping(west.synod("link", "failover", "east"))) == {"moved", "deleted", "slow"}, "three groups are named")
 
         east.kill_broker(1)
-        west.kill_broker(1)
+        west.kill_broker(1, "TERM")  # a crash can undo the start offset that was just copied
         west.up()
         reset(west, "moved-later", 60)
         west.synod("group", "delete", "lost")
@@ -56,7 +57,8 @@ def test_failover_names_the_groups_that_would_skip_records(tmp_path):
             "deleted": "orders-0 is at 50 here and its offset was deleted at the source",
             "lost": "orders-0 has no offset here and had 50 at the source"}
         assert "cannot tell" not in said
-        assert skipping(west.synod("link", "failover", "east", "trimmed")) == {"slow": "trimmed-0 is at 5 but this cluster's log starts at 10"}
+        said = west.synod("link", "failover", "east", "trimmed")
+        assert skipping(said) == {"slow": "trimmed-0 is at 5 but this cluster's log starts at 10"}, said
 
         # As if a broker of release 0.4 had that slot.
         west.synod("delete", "/synod/link_groups/east/0")
