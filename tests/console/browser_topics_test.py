@@ -273,7 +273,8 @@ def a_link_shows_its_faults_partitions_and_offsets(state):
     (broker,) = source.start_brokers([1])
     for topic in ("copied", "orders"):
         source.synod("topic", "create", topic, "--partitions", 2)
-    with contextlib.closing(KafkaConsumer(bootstrap_servers=broker.address, group_id=GROUP + "-east", enable_auto_commit=False)) as consumer:
+    consumer = KafkaConsumer(bootstrap_servers=broker.address, group_id=GROUP + "-east", enable_auto_commit=False)
+    with contextlib.closing(consumer):
         consumer.commit({TopicPartition("copied", 1): OffsetAndMetadata(7, "")})
     config = Path(site.path, "east.properties")
     config.write_text(f"bootstrap.servers={broker.address}\n", encoding="utf-8")

@@ -36,7 +36,9 @@ def recreate(site, topic, values):
 
 
 def values_of(site, topic):
-    return site.synod("consume", topic, "--from", "earliest", "--until-end").split() if topic in site.synod("topic", "list").split() else None
+    if topic not in site.synod("topic", "list").split():
+        return None
+    return site.synod("consume", topic, "--from", "earliest", "--until-end").split()
 
 
 def wait_for_values(site, topic, values):
@@ -128,7 +130,8 @@ def test_topics_and_groups_are_added_and_excluded(sites):
     assert west.describe("x")["excluded_topics"] == ["x-[ab]", "x-stopped"]
     assert json.loads(west.synod("get", "/synod/links/x"))["version"] == 2, "release 0.4 would drop the exclusions"
     assert "continue where they stopped: x-stopped" in west.synod(
-        "link", "alter", "x", "--stop-excluding-topics", "x-stopped", "--stop-excluding-topics", "x-[ab]", "--stop-excluding-groups", "[s]econd")
+        "link", "alter", "x", "--stop-excluding-topics", "x-stopped", "--stop-excluding-topics", "x-[ab]",
+        "--stop-excluding-groups", "[s]econd")
     wait_for_values(west, "x-stopped", range(6))
     wait_for_values(west, "x-a", range(5))
     stored = json.loads(west.synod("get", "/synod/links/x"))
@@ -143,7 +146,8 @@ def test_a_paused_link_copies_nothing_and_says_so(sites):
     west.wait_healthy("p", 3)
     wait(lambda: ["reader", "p-log", "0", "2", "2", "same"] in map(str.split, west.synod("link", "describe", "p", "--groups").splitlines()),
          "describe shows the group's offset on both sides")
-    wait(lambda: [each["lag_records"] for each in topics_of(west, "p", "p-table", "--partitions")["p-table"]["partitions"]] == [0, 0], "no lag")
+    wait(lambda: [each["lag_records"] for each in topics_of(west, "p", "p-table", "--partitions")["p-table"]["partitions"]] == [0, 0],
+         "no lag")
     assert "has no topic other" in west.synod("link", "describe", "p", "other", code=1)
 
     assert "1h at the earliest, and must then be copied again: p-table" in west.synod("link", "pause", "p")
@@ -170,7 +174,8 @@ def test_a_broker_without_the_feature_is_a_fault_and_describe_needs_no_broker(tm
     east, _ = sites
     with SynodSite(tmp_path / "old", 24000, 1, {**QUICK, "synod.features.hold.back": "link.changes"}) as old:
         source = link((east, old), "old", ["old-1"])
-        for words in (("pause", "old"), ("alter", "old", "--exclude-groups", "g"), ("create", "second", "--topics", "a", "--exclude-topics", "b", *source)):
+        for words in (("pause", "old"), ("alter", "old", "--exclude-groups", "g"),
+                      ("create", "second", "--topics", "a", "--exclude-topics", "b", *source)):
             assert "feature link.changes" in old.synod("link", *words, code=1)
         old.synod("link", "alter", "old", "--throttle", "5M")
         old.wait_healthy("old", 1)
