@@ -46,6 +46,16 @@ constexpr std::string_view kLogsOutdated =
     "end may be lost";
 constexpr size_t kMaxLosses = 3;
 
+// A leader that applies a permit of `synod link rewind` shortens its log on purpose, so after a restart the log must
+// not count as outdated (B26, C3).
+void ForgetPositionIfRewound(const cluster::ClusterImage& image, const TopicPartition& name,
+                             std::optional<PartitionState>* state) {
+  const cluster::LinkedTopic* const topic = cluster::FollowingTopic(image, name.topic);
+  if (topic == nullptr || !state->has_value()) return;
+  const cluster::LinkedPartition permit = topic->partition(name.partition);
+  if (permit.rewind_offset >= 0 || permit.restart_epoch != kNoEpoch) (*state)->alone_at = {};
+}
+
 }  // namespace
 
 PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* image, const PartitionIndex* index,
@@ -145,6 +155,7 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
   rules.compare_logs = compares_logs_;
   rules.requested = asked.unclean.count(name) != 0;
   Decision decision{NextState(*partition, image_->brokers(), rules)};
+  ForgetPositionIfRewound(*image_, name, &decision.state);
   if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) return decision;
   const bool unclean = rules.requested || config_.Settings(name.topic).unclean_leader_election;
   if (compares_logs_ && !partition->state->unused) {
@@ -175,6 +186,7 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
   decision->awaits_absent = comparison->depends_on_wait;
   if (comparison->current.empty()) return true;
   decision->state = StateAfter(*comparison, partition, reports, image_->brokers(), rules);
+  ForgetPositionIfRewound(*image_, name, &decision->state);
   if (comparison->unclean && decision->state->unclean_accepted) {
     decision->loss = kElectionRequested;
   } else if (comparison->loss != Comparison::Loss::kNone) {

@@ -126,5 +126,32 @@ def test_two_failovers(tmp_path):
         assert table(west) == {key: int(value) for _, (key, value, *_) in sorted(committed(west, "totals").items())}
 
 
+def test_rewind_takes_no_round_trip_for_each_partition_or_group(tmp_path):
+    partitions, groups = 200, 50
+    with SynodSite(tmp_path / "east", 21000, 1, SETTINGS) as east, SynodSite(tmp_path / "west", 22500, 1, SETTINGS, distant=True) as west:
+        def fill(site):
+            site.produce("t", (f"{key}:v" for key in range(20 * partitions)), "-K:")
+        east.create("t", partitions)
+        fill(east)
+        for group in range(groups):
+            east.synod("consume", "t", "--group", f"g{group}", "--count", 1)
+        west.synod("link", "create", "east", "--topics", ".*", *west.source_file("east", east.bootstrap()))
+        west.wait_healthy("east", partitions)
+        west.synod("link", "failover", "east", "--execute")
+        west.synod("link", "delete", "east")
+        for site in (east, west):
+            fill(site)
+        east.synod("link", "create", "west", "--topics", ".*", "--attach", *east.source_file("west", west.bootstrap()))
+        directions = []
+        west.proxies[0].hold = lambda direction, *_: directions.append(id(direction)) or 0
+        plan = east.synod("link", "rewind", "west", *east.source_file("far", west.far_bootstrap()), "--execute")
+        assert plan.count("only this cluster has offsets") == partitions
+        round_trips = len(list(itertools.groupby(directions))) // 2
+        print(f"{round_trips} round trips")
+        assert 0 < round_trips < groups / 2
+        east.wait_healthy("west", partitions)
+        assert east.records("t") == west.records("t")
+
+
 if __name__ == "__main__":
     sys.exit(run_pytest(__file__))

@@ -158,7 +158,7 @@ absl::Status RewindLink(LinkCommand& command) {
   }
   SYNOD_ASSIGN_OR_RETURN(const RestoredGroups groups, GroupsToSetBack(command, link, topics, survey));
   for (const auto& [name, offsets] : groups)
-    command.Say("plan", absl::StrCat("Group ", name, " goes back in ", offsets.size(), " partitions."));
+    command.Say("plan", absl::StrCat("Group ", name, " goes back in ", Counted(offsets.size(), "partition"), "."));
   SayWhatOnlyThisClusterHas(command, link, topics);
   if (!changes && unsupported.empty()) command.Say("done", "No partition has records that the source lacks.");
   if (command.options.execute) {
