@@ -50,7 +50,7 @@ def test_the_roles_are_exchanged_twice(sites):
     east.create("emptied")
     east.produce("emptied", range(5))
     deletion = [{"name": "emptied", "partitions": [{"partition_index": 0, "offset": 5}]}]
-    assert not any(errors([Connection(int(east.broker_host(1).split(":")[1])).ask("DeleteRecords", topics=deletion)]))
+    assert not any(errors([Connection(int(east.broker_host(1).split(":")[1])).ask("DeleteRecords", topics=deletion, timeout_ms=30000)]))
     east.synod("consume", "orders", "--group", "billing", "--count", 4)
     west.wait_healthy("east", 3)
 
