@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
 #include "coordinator/base/status_macros.h"
@@ -132,8 +133,25 @@ class Reversal {
     }
   }
 
+  // What the brokers still report of an earlier link of that name would be taken for the new one's.
+  absl::Status AwaitOldReports() {
+    for (const absl::Duration until = client::MonotonicNow() + o_.wait;; absl::SleepFor(kReversalPoll)) {
+      SYNOD_ASSIGN_OR_RETURN(const auto nodes, there_.Children(cluster::kLinkReportsPath));
+      cluster::LinkReports reports = {{o_.new_name, {}}};
+      for (const auto& [id, address] : command_.source->metadata().brokers) {
+        const auto node = std::ranges::find(nodes, absl::StrCat(id), &client::ListEntry::name);
+        if (node != nodes.end()) cluster::AddLinkReports(node->data.value_or(""), &reports);
+      }
+      if (reports[o_.new_name].brokers == 0) return absl::OkStatus();
+      if (command_.env.interrupted() || client::MonotonicNow() > until)
+        return absl::UnavailableError("a broker still reports on a deleted link " + o_.new_name +
+                                      "; see `synod health`");
+    }
+  }
+
   absl::Status ProbeAndPromote(const StoredLink& old, bool exists) {
     if (!exists) {
+      SYNOD_RETURN_IF_ERROR(AtSource(AwaitOldReports()));
       const StoredLink empty{o_.new_name, {.source_cluster = command_.local->metadata().cluster_id}};
       SYNOD_RETURN_IF_ERROR(AtSource(there_.Create(empty)));
     }
