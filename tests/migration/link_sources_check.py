@@ -28,7 +28,8 @@ ACLS = ("Allow link Read Topic *", "Allow link DescribeConfigs Topic *", "Allow 
 SETTINGS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",
             "synod.link.sync.interval.ms": 1000, "log.cleaner.backoff.ms": 500}
 # What the tools cannot learn from a source, with the first release that tells.
-UNCHECKED = {"could not check users: they are not copied": (2, 7), "could not check quotas: they are not copied": (2, 6), "without topic ids": (2, 8)}
+UNCHECKED = {"could not check users: they are not copied": (2, 7), "could not check quotas: they are not copied": (2, 6),
+             "without topic ids": (2, 8)}
 
 
 class OldSynodSite(SynodSite):
@@ -59,7 +60,8 @@ def ask(site, request, version, **values):
 
 def acls_of(site):
     return {(each["resource_type"], each["resource_name"], each["pattern_type"], *acl.values())
-            for each in ask(site, "DescribeAcls", 1, **EVERY_ACL)["resources"] if each["resource_name"] != "kafka-cluster" for acl in each["acls"]}
+            for each in ask(site, "DescribeAcls", 1, **EVERY_ACL)["resources"]
+            if each["resource_name"] != "kafka-cluster" for acl in each["acls"]}
 
 
 def offsets_of(site, group):
@@ -107,9 +109,9 @@ def fill(source):
 
 def create_link(source, site, release):
     """Returns the options that name the link's file."""
-    config = site.source_file("old", source.bootstrap()) if isinstance(source, SynodSite) else site.source_file("old", source.bootstrap(26020), {
-        "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-        "sasl.jaas.config": f'{PLAIN} required username="link" password="{PASSWORD}";'})
+    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
+             "sasl.jaas.config": f'{PLAIN} required username="link" password="{PASSWORD}";'}
+    config = site.source_file("old", *([source.bootstrap()] if isinstance(source, SynodSite) else [source.bootstrap(26020), login]))
     create = ("link", "create", "old", "--topics", ".*", "--acls", *config)
     print(said := site.synod(*create, "--check"))
     assert "replicas need" in said and "readers" in said

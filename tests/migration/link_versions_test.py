@@ -27,7 +27,8 @@ def source_site(tmp_path_factory):
         assert not produce(admin, *TOPICS)
         wait_for_coordinator(admin, GROUPS[0])
         for group, topic in zip(GROUPS, TOPICS, strict=True):
-            assert not errors(admin.ask("OffsetCommit", 8, group_id=group, topics=[{"name": topic, "partitions": [{"committed_offset": 1}]}]))
+            offsets = [{"name": topic, "partitions": [{"committed_offset": 1}]}]
+            assert not errors(admin.ask("OffsetCommit", 8, group_id=group, topics=offsets))
         site.proxies[0].set_round_trip(0)
         yield site
 
