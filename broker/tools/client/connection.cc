@@ -82,14 +82,16 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
 }
 
 absl::Status KafkaConnection::Send(std::string_view request) {
-  const bool sent = client::SendAll(socket_->get(), request, {client::MonotonicNow() + timeout_, cancel_}, timeout_);
+  const bool sent =
+      client::SendAll(socket_->get(), request, {client::MonotonicNow() + timeout_, cancel_}, timeout_, relay_.get());
   return sent ? absl::OkStatus() : Silence();
 }
 
 absl::StatusOr<std::string> KafkaConnection::Receive(size_t max_bytes) {
   std::string response;
   const auto receive = [&](size_t size) {
-    return client::ReceiveAll(socket_->get(), size, &response, {client::MonotonicNow() + timeout_, cancel_}, timeout_);
+    return client::ReceiveAll(socket_->get(), size, &response, {client::MonotonicNow() + timeout_, cancel_}, timeout_,
+                              relay_.get());
   };
   if (!receive(broker::protocol::kFrameSizeBytes)) return Silence();
   const size_t size = static_cast<uint32_t>(broker::protocol::FrameSize(response));
