@@ -30,7 +30,7 @@ RewindPlan PlanRewind(const ComparedLogs& logs) {
   } else if (agreed > 0) {
     plan.lost_from = std::clamp(agreed, logs.start, end);
   }
-  if (logs.stale) plan.action = Action::kCopyAgain;
+  if (logs.stale || (logs.epochs_may_repeat && plan.action == Action::kCut)) plan.action = Action::kCopyAgain;
   return plan;
 }
 

@@ -26,6 +26,9 @@ struct ComparedLogs {
   bool stale = false;
   // As for MayMissTombstone, at that offset.
   int64_t tombstones_from = -1, behind_ms = 0, tombstone_ms = -1;
+  // The source's leader epoch is not above this log's last. It may then write other records with the offsets and epochs
+  // of those that are cut, and a follower could not tell them apart.
+  bool epochs_may_repeat = false;
 };
 
 struct RewindPlan {

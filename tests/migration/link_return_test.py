@@ -2,8 +2,6 @@
 import re
 import sys
 
-import pytest
-
 from tests.harness.kafka_sites import SynodSite, wait
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.servers import read_log
@@ -135,7 +133,8 @@ def test_every_kind_of_topic_comes_back(tmp_path):
         east.wait_broker(1)
         west.synod("topic", "alter", "grown", "--partitions", 2)
         east.wait_healthy("west", len(TOPICS) + 2)
-        assert [offset_of(east, *each) for each in (("reader", "plain"), ("only-east", "plain"), ("only-east", "purged"))] == ["1", "3", "0"]
+        offsets = {("reader", "plain"): "1", ("only-east", "plain"): "3", ("only-east", "purged"): "0"}
+        assert {each: offset_of(east, *each) for each in offsets} == offsets
         assert "No partition has records" in east.synod("link", "rewind", "west", *source)
 
         wanted = {topic: contents(west, topic) for topic in (*TOPICS, "new")}

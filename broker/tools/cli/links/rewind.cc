@@ -60,6 +60,8 @@ std::string WhyCopiedAgain(const SurveyedPartition& partition) {
   }
   if (partition.logs.source_start < 0) return "the source has no such partition";
   if (plan.cut < 0) return "it has no batch in common with the source";
+  if (partition.logs.epochs_may_repeat && plan.cut < plan.end.offset)
+    return "the source has gone back to a leader epoch of the records that it lacks";
   return "it is stale: the source may have removed tombstones that it lacks";
 }
 

@@ -103,7 +103,10 @@ absl::Status ReadBounds(LinkCommand& command, RewindSurvey* survey) {
     logs.start = starts.at(name);
     logs.end = ends.at(name);
     logs.end.offset = std::max(logs.end.offset, logs.start);
-    if (source_starts.contains(name)) logs.source_start = source_starts.at(name);
+    if (source_starts.contains(name)) {
+      logs.source_start = source_starts.at(name);
+      logs.epochs_may_repeat = command.source->metadata().Find(name)->leader_epoch <= logs.end.epoch.value();
+    }
     kafka::Settings& settings = described[name.topic].settings;
     int64_t tombstone_ms = 0;
     if (!absl::SimpleAtoi(settings["delete.retention.ms"].value.value_or(""), &tombstone_ms))
