@@ -102,7 +102,7 @@ void LinkChecker::Watch() {
       const int64_t end_before = ends_[partition->name()];
       ends_[partition->name()] = std::max(end_before, partition->log()->end_offset());
       const bool may_shrink = ever_promoted_ || permitted_.contains(partition->name());
-      if (!may_shrink && partition->name().topic == kExpiringTopic && high_watermarks_[partition->name()] > 0 &&
+      if (!may_shrink && partition->name().topic == kExpiringTopic && begun_.contains(partition->name()) &&
           partition->log()->start_offset() > end_before)
         overtaken_.insert(partition->name());
       int64_t& known = high_watermarks_[partition->name()];
@@ -110,6 +110,7 @@ void LinkChecker::Watch() {
       known = partition->high_watermark();
       const bool skipped = known == partition->log()->start_offset();
       counts_["copies that started over"] += skipped ? 1 : 0;
+      if (!skipped) begun_.insert(partition->name());  // until then, the first copy begins where the source does
       // ClusterJudge then sees to it that they stay (C3).
       if (!may_shrink && !skipped) truth_->OnReplicated(partition->name(), known);
     });

@@ -57,7 +57,7 @@ class LinkChecker {
   RunCounts& counts_;
   bool promoted_ = false, ever_promoted_ = false, restores_ = false;
   std::string failed_over_;
-  std::set<broker::TopicPartition> permitted_, overtaken_, reported_;
+  std::set<broker::TopicPartition> permitted_, begun_, overtaken_, reported_;
   std::map<broker::TopicPartition, int64_t> ends_;                // the highest of any leader
   std::map<std::string, int64_t> last_there_, last_here_;         // offsets, by the path of the znode
   std::set<std::string> set_back_;                                // at the source
