@@ -45,13 +45,17 @@ cluster::ComparedLogs CompareLeaders(const SiteView& source, const SiteView& cop
 
 }  // namespace
 
-std::map<broker::TopicPartition, cluster::RewindPlan> RewindPartitions(
-    const SiteView& source, const SiteView& copy, MemoryEnsemble* ensemble,
-    const std::vector<broker::TopicPartition>& names) {
+std::map<broker::TopicPartition, cluster::RewindPlan> RewindPartitions(const SiteView& source, const SiteView& copy,
+                                                                       MemoryEnsemble* ensemble,
+                                                                       const std::vector<broker::TopicPartition>& names,
+                                                                       bool as_old_site) {
   std::map<broker::TopicPartition, cluster::RewindPlan> plans;
   std::map<std::string, std::map<int32_t, cluster::RewindPlan>> by_topic;
-  for (const broker::TopicPartition& name : names)
-    by_topic[name.topic][name.partition] = plans[name] = cluster::PlanRewind(CompareLeaders(source, copy, name));
+  for (const broker::TopicPartition& name : names) {
+    cluster::ComparedLogs logs = CompareLeaders(source, copy, name);
+    logs.epochs_may_repeat = !as_old_site && source.Leader(name)->epoch() <= logs.end.epoch;
+    by_topic[name.topic][name.partition] = plans[name] = cluster::PlanRewind(logs);
+  }
   const std::string link = cluster::LinkPath(copy.Linked(names.front().topic)->link);
   std::vector<cluster::Write> writes = {cluster::Write::Put(link, copy.below->Get(link)->data)};
   for (const auto& [topic, partitions] : by_topic) {

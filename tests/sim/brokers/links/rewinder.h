@@ -11,8 +11,10 @@
 namespace synod::sim {
 
 // Writes the permits for these partitions, in one transaction with the link's znode. REQUIRES: both clusters are quiet.
+// `as_old_site`: it plans as for the former source after a failover, whose own leader epochs the other site never
+// repeats.
 std::map<broker::TopicPartition, broker::cluster::RewindPlan> RewindPartitions(
     const SiteView& source, const SiteView& copy, MemoryEnsemble* ensemble,
-    const std::vector<broker::TopicPartition>& names);
+    const std::vector<broker::TopicPartition>& names, bool as_old_site);
 
 }  // namespace synod::sim

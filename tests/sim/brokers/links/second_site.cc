@@ -223,7 +223,9 @@ void SecondSite::Attach() {
 // Brokers are killed while they apply the permits.
 void SecondSite::Rewind(const std::vector<broker::TopicPartition>& names) {
   using Action = cluster::RewindPlan::Action;
-  for (const auto& [name, plan] : RewindPartitions(parts_.source, site_, below_.ensemble(), names)) {
+  // No run is long enough for the source's epochs to reach those that this site has used for itself.
+  const bool as_old_site = attached_ && !random_.OneIn(3);
+  for (const auto& [name, plan] : RewindPartitions(parts_.source, site_, below_.ensemble(), names, as_old_site)) {
     if (plan.action == Action::kKeep) continue;
     const char* const what = plan.action == Action::kCut ? "partitions rewound" : "partitions copied again";
     parts_.say(absl::StrCat("second site: ", what, ": ", name.ToString(), " at offset ", plan.cut));
