@@ -20,7 +20,7 @@ std::string SourceBatch(int64_t offset, int records = 2, int32_t epoch = 5, cons
 }
 
 // The local log ends with the offsets 8 and 9.
-class CursorTest : public testing::Test {
+class CursorTest : public ::testing::Test {
  protected:
   void Begin(const cluster::LinkedPartition& stored) {
     cursor_ = Cursor(stored, BatchHeader::Decode(SourceBatch(8)), log_);

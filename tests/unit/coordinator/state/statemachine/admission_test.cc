@@ -16,7 +16,7 @@ namespace {
 
 using interfaces::Shortage;
 
-class AdmissionTest : public testing::Test {
+class AdmissionTest : public ::testing::Test {
  protected:
   void SetUp() override {
     const MultiOp prepare{{CreateOp{"/long", "1234"}, CreateOp{"/tiny", "1"}, CreateOp{"/d", "", {}, KnownAcl()},
