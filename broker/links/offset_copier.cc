@@ -95,7 +95,7 @@ void OffsetCopier::ReadSourceTopics(GroupReader::Answers answers) {
                               prompt.empty() ? kNoBroker : prompt[++turn_ % prompt.size()]);
 }
 
-void OffsetCopier::Choose(GroupReader::Answers answers, const SourceTopics& topics) {
+void OffsetCopier::Choose(GroupReader::Answers&& answers, const SourceTopics& topics) {
   for (const auto& [name, topic] : topics) {
     const cluster::LinkedTopic* const linked = context_.Following(name);
     if (topic.error != ErrorCode::kNone || (linked != nullptr && linked->IsReplacedBy(topic.id))) continue;

@@ -43,7 +43,7 @@ class OffsetCopier final : public Duty {
   void Run() override;
   void RunPaused() override { Record(); }
   void ReadSourceTopics(GroupReader::Answers answers);
-  void Choose(GroupReader::Answers answers, const SourceTopics& topics);
+  void Choose(GroupReader::Answers&& answers, const SourceTopics& topics);
   void ReadLocalEnds();
   void CommitAll();
   void Commit(const std::string& name, const SourceGroup& source);
