@@ -34,6 +34,10 @@ void StrandedCheck::AddTo(cluster::LinkReport* report) const {
 
 void StrandedCheck::RunPaused() {
   last_answers_ = std::exchange(answers_, 0);
+  if (const int64_t silent = std::exchange(asked_, 0) - last_answers_; silent > 0)
+    AddFault({cluster::kLinkUnreachable,
+              absl::StrCat("the source does not tell the end of ", silent,
+                           " of the promoted partitions, so late writes to those are not noticed")});
   const Records records = RecordsOfSource();
   for (const auto& [name, end] : source_ends_) {
     const cluster::LinkedTopic* const record = RecordOf(records, name.topic, end.source_id);
@@ -50,8 +54,28 @@ void StrandedCheck::Run() {
   };
   if (std::ranges::none_of(context_.image->links().topics(), promoted)) return source_ends_.clear();
   context_.source->ReadTopics(std::nullopt, Then([this](const absl::StatusOr<SourceTopics>& topics) {
-                                if (topics.ok()) ReadEnds(*topics);
+                                if (!topics.ok()) return;
+                                ReadEnds(*topics);
+                                FindHidden(*topics);
                               }));
+}
+
+// The list of all topics omits those that the link's user may not describe, just as it omits deleted ones.
+void StrandedCheck::FindHidden(const SourceTopics& listed) {
+  std::vector<std::string> missing;
+  for (const auto& [id, topic] : context_.image->links().topics()) {
+    if (topic.link == context_.name && topic.promoted && !listed.contains(topic.name)) missing.push_back(topic.name);
+  }
+  if (missing.empty()) return;
+  context_.source->ReadTopics(
+      missing, Then([this](const absl::StatusOr<SourceTopics>& topics) {
+        for (const auto& [name, topic] : topics.value_or(SourceTopics())) {
+          if (topic.error == ErrorCode::kTopicAuthorizationFailed)
+            AddFault({cluster::kLinkDenied,
+                      "the link's user may not describe it at the source, so late writes are not noticed"},
+                     name);
+        }
+      }));
 }
 
 StrandedCheck::Records StrandedCheck::RecordsOfSource() const {
@@ -98,6 +122,7 @@ void StrandedCheck::ReadEnds(const SourceTopics& topics) {
     if (now != nullptr && !now->id.empty() && !end.source_id.empty() && now->id != end.source_id) return true;
     return !leaders.contains(name) && RecordOf(records, name.topic, end.source_id) == nullptr;
   });
+  asked_ = std::ssize(leaders);
   for (auto& [broker, request] : RequestsForEnds(leaders)) {
     context_.source->Call(broker, std::move(request), Then([this, ids](const auto& response, ReceiveBuffer*) {
                             if (!response.ok()) return;

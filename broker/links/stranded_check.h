@@ -8,7 +8,8 @@
 
 namespace synod::broker::links {
 
-// A source that does not answer is no fault, because it may have been lost or retired.
+// A source that does not answer is no fault, because it may have been lost or retired. One that answers for only
+// some of the promoted partitions is, because late writes to the others would go unnoticed.
 // Invariants: it keeps only valid offsets, and counts an answer only if it has kept an end.
 class StrandedCheck final : public Duty {
  public:
@@ -32,8 +33,10 @@ class StrandedCheck final : public Duty {
   const cluster::LinkedTopic* RecordOf(const Records& records, const std::string& name, const TopicId& source_id) const;
   bool IsWatched(const cluster::LinkedTopic* record, const std::string& name) const;
   void ReadEnds(const SourceTopics& topics);
+  void FindHidden(const SourceTopics& listed);
 
   std::map<TopicPartition, End> source_ends_;  // the last that were seen
+  int64_t asked_ = 0;                          // partitions, in this round
   int64_t answers_ = 0, last_answers_ = 0;     // in this round and the one before
 };
 

@@ -106,7 +106,16 @@ def test_every_kind_of_topic_comes_back(tmp_path):
         fail_over(east, west)
         east.kill_broker(2, "TERM")
         source = east.source_file("west", west.bootstrap())
-        east.synod("link", "create", "west", "--topics", ".*", "--attach", "--replication-factor", 1, *source)
+        with Producer(east.bootstrap(), "writer") as writer, Producer(east.bootstrap(), "reader") as reader, \
+                Producer(east.bootstrap(), "other") as other:
+            writer.begin("plain", ["d:open"])
+            reader.begin("own", []).send_offset("reader", "plain", 4)
+            other.begin("own", ["open"])
+            attached = east.synod("link", "create", "west", "--topics", ".*", "--attach", "--replication-factor", 1, *source)
+            assert re.findall(r"the open transaction of (\S+) .* was aborted", attached) == ["reader", "writer"]
+            writer.commit("_FENCED")
+            reader.commit("_FENCED")
+            other.commit()
         diverged = set(TOPICS) - {"idle", "grown", "stale"}
         faults = {*((topic, "diverged") for topic in diverged), ("grown", "source gone"), ("stale", "stale")}
         wait(lambda: east.faults("west") == faults, "the faults are reported")
@@ -122,6 +131,12 @@ def test_every_kind_of_topic_comes_back(tmp_path):
         assert "`synod topic alter grown --partitions 2` at the source" in plan
         assert "stay writable: own" in plan
         assert east.faults("west") == faults
+
+        # As if the stopped broker had been rolled back to a release that would only truncate.
+        known = east.synod("get", "/synod/known_brokers/2").strip()
+        east.synod("set", "/synod/known_brokers/2", known.replace("link.changes", "other"))
+        assert "needs the feature link.changes" in east.synod("link", "rewind", "west", "overwritten", *source, "--execute", code=1)
+        east.synod("set", "/synod/known_brokers/2", known)
 
         # The only replica that runs crashes with its shortened logs, before the link has filled them again.
         east.source_file("west", east.bootstrap())

@@ -1,9 +1,11 @@
 """`synod link reverse` between two Synod sites."""
 import json
+import subprocess
 import sys
 
 import pytest
 
+from tests import BIN
 from tests.harness.drivers import Refused
 from tests.harness.kafka_sites import SynodSite, wait
 from tests.harness.kafka_wire import Connection, errors
@@ -60,6 +62,12 @@ def test_the_roles_are_exchanged_twice(sites):
     assert (links_of(east), writes_to(east, "orders", "before the fence")) == ([], True)
 
     east.source_file("west", west.bootstrap())
+    with subprocess.Popen([BIN / "synod", "--servers", west.hosts(), "link", "reverse", "east", "west", "--source-servers", east.hosts(),
+                           "--source-config", west.links / "east.properties", "--execute"], stdout=subprocess.PIPE, text=True) as running:
+        assert any("The source is fenced" in line for line in running.stdout)
+        running.kill()
+    assert (west.faults("east"), east.faults("west")) == ({("", "fenced")}, {("", "empty")})
+    assert all("Health: warning" in site.synod("health", code=None) for site in sites)
     reverse(west, east, "east", "west", "--execute")
     assert (links_of(east), links_of(west)) == (["west"], [])
     assert {key: east.describe("west")[key] for key in ("topic_pattern", "throttle", "following", "fault_count")} == {
@@ -90,7 +98,8 @@ def test_it_goes_on_after_a_promotion_but_not_after_a_loss(sites):
 
     for site in sites:
         site.synod("topic", "delete", "other")
-    reverse(west, east, "east", "west", "--execute")
+    west.create("own")
+    assert "the source lacks or has deleted: own" in reverse(west, east, "east", "west", "--execute")
     check_roles(west, east, ["orders"], "at west")
 
 

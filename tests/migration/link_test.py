@@ -94,7 +94,7 @@ def test_failover_and_return(sites):
     wait(lambda: east.faults("west") == {("orders", "diverged")}, "the divergence is found")
     assert "diverged" in east.synod("link", "promote", "west", *from_west, "--execute", code=1)
     shown = east.synod("link", "rewind", "west", *from_west).split("`")[1].split()[1:]
-    assert east.synod(*shown).split()[:2] == ["only-east-1", "only-east-2"]
+    assert [json.loads(line)["value"] for line in east.synod(*shown).splitlines()[:2]] == ["only-east-1", "only-east-2"]
     east.synod("link", "rewind", "west", *from_west, "--execute")
     wait_for_copy(west, east, "orders")
     assert offset_of(east, "billing", "orders") == "4"
@@ -137,7 +137,10 @@ def test_a_promotion_can_be_interrupted_undone_and_resumed(sites):
         running.send_signal(signal.SIGKILL)
     for site in sites:
         refuses_records(site, "t")
+    assert west.faults("east") == {("", "fenced")}
+    assert "synod link unfence" in west.synod("health", code=None)
     west.synod("link", "unfence", "east", *source)
+    assert west.faults("east") == set()
     east.produce("t", ["late"])
     # As on a cluster that was upgraded (C5).
     west.synod("create", "/synod/low_producer_ids", 1 << 60)

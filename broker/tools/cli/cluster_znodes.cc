@@ -81,7 +81,12 @@ absl::Status ClusterZnodes::Commit(std::vector<client::Operation> operations, co
 absl::StatusOr<bool> ClusterZnodes::HasFeature(std::string_view feature) {
   SYNOD_ASSIGN_OR_RETURN(const auto node, Get(broker::cluster::kFeaturesPath));
   const auto enabled = broker::cluster::DecodeFeatures(node.has_value() ? node->data.value_or("") : "");
-  return enabled.ok() && enabled->contains(feature);
+  if (!enabled.ok() || !enabled->contains(feature)) return false;
+  SYNOD_ASSIGN_OR_RETURN(const auto brokers, Children(broker::cluster::kKnownBrokersPath));
+  return std::ranges::all_of(brokers, [feature](const client::ListEntry& entry) {
+    const auto known = broker::cluster::DecodeKnownBroker(entry.data.value_or(""));
+    return known.ok() && known->features.contains(feature);
+  });
 }
 
 absl::Status ClusterZnodes::CheckClusterId(const std::string& id) {

@@ -25,6 +25,7 @@ class ClusterZnodes {
   // One multi, whose new znodes get the brokers' ACL. Aborted: somebody else has changed `subject`.
   absl::Status Commit(std::vector<client::Operation> operations, const std::string& subject);
 
+  // It is enabled, and no broker, running or stopped, was rolled back to a release or configuration without it.
   absl::StatusOr<bool> HasFeature(std::string_view feature);
   // --brokers may name another cluster than --servers.
   absl::Status CheckClusterId(const std::string& id);

@@ -288,6 +288,7 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadAll(const std::string& ro
   SYNOD_ASSIGN_OR_RETURN(const auto linked,
                          Children(root + std::string(layout::kLinkedTopicsPath), /*with_data=*/true));
   for (const client::ListEntry& entry : linked) {
+    kafka::AddLinkedTopic(entry.data.value_or(""), &cluster.health.links);
     const std::optional<std::string> topic = kafka::RestoringTopic(entry.data.value_or(""));
     if (topic.has_value() && cluster.partitions.contains({*topic, 0})) cluster.health.restoring.insert(*topic);
   }

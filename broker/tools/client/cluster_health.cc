@@ -5,8 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/acl_copy.h"
 #include "broker/cluster/link_znodes.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/tools/client/link_state.h"
 #include "coordinator/base/printable.h"
 
 namespace synod::kafka {
@@ -112,8 +114,13 @@ void AddLinkState(const ClusterHealth& cluster, HealthVerdict* verdict) {
     absl::StrAppend(&verdict->summary, " Link ", name, " is ", report.lag.at_least ? "at least " : "",
                     report.lag.records, " records and ", report.lag.seconds, " s behind.");
   }
-  if (!report.faults.empty())
-    absl::StrAppend(&verdict->summary, " Link ", name, " has a fault: ", report.faults.front().ToString(), ".");
+  if (report.faults.empty()) return;
+  // An ACL that is not copied can last, and stops nothing.
+  const auto fault = std::ranges::min_element(report.faults, {}, [](const broker::cluster::LinkFault& each) {
+    return each.reason == broker::cluster::kLinkAclNotCopied;
+  });
+  absl::StrAppend(&verdict->summary, " Link ", name, " has a fault: ", fault->ToString(), ".");
+  if (report.CountFaults() > 1) absl::StrAppend(&verdict->summary, " It has ", report.CountFaults(), " in all.");
 }
 
 // B32. Empty if there is nothing to warn about.
@@ -211,7 +218,14 @@ std::string StartAdvice(const std::set<int32_t>& ids) {
 
 broker::cluster::LinkReport EmptyLinkReport(std::string_view link) {
   const auto decoded = broker::cluster::DecodeLink(link, /*version=*/-1);
-  return {.paused = decoded.ok() && decoded->paused};
+  broker::cluster::LinkReport report{.paused = decoded.ok() && decoded->paused};
+  if (decoded.ok()) AddUnfinishedReversal(*decoded, &report);
+  return report;
+}
+
+void AddLinkedTopic(std::string_view linked_topic, broker::cluster::LinkReports* links) {
+  const auto topic = broker::cluster::DecodeLinkedTopic(linked_topic, /*version=*/-1);
+  if (topic.ok() && links->contains(topic->link)) AddUnfinishedPromotion(*topic, &links->at(topic->link));
 }
 
 std::optional<std::string> RestoringTopic(std::string_view linked_topic) {

@@ -93,6 +93,8 @@ std::string BrokerNames(const std::set<int32_t>& ids);
 std::string StartAdvice(const std::set<int32_t>& ids);
 // For this content of /synod/links/NAME, before the brokers' reports are added.
 broker::cluster::LinkReport EmptyLinkReport(std::string_view link);
+// Adds to its link's report what this content of /synod/linked_topics/ID shows.
+void AddLinkedTopic(std::string_view linked_topic, broker::cluster::LinkReports* links);
 // The topic's name if this content of /synod/linked_topics/ID is that of an unfinished restore.
 std::optional<std::string> RestoringTopic(std::string_view linked_topic);
 // Oldest first.

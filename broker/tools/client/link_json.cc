@@ -35,6 +35,8 @@ class LinkDescription {
  public:
   LinkDescription(const StoredLink* link, const PartitionCounts* counts)
       : link_(*link), report_(link->report), counts_(*counts) {
+    AddUnfinishedReversal(link_.link, &report_);
+    for (const auto& [name, topic] : link_.topics) AddUnfinishedPromotion(topic, &report_);
     for (const auto& [name, topic] : link_.topics) expected_ += IsCopied(topic) ? CountOf(topic) : 0;
     current_ = !link_.link.paused && report_.partitions + report_.leaderless == expected_;
     for (const broker::cluster::LinkFault& fault : report_.faults)
@@ -176,7 +178,7 @@ class LinkDescription {
   }
 
   const StoredLink& link_;
-  const broker::cluster::LinkReport& report_;
+  broker::cluster::LinkReport report_;
   const PartitionCounts& counts_;
   int64_t expected_ = 0;                                  // partitions that are copied
   bool current_ = false;                                  // they are all in the reports, and ask the source for its end

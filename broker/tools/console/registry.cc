@@ -116,6 +116,10 @@ broker::cluster::LinkReports Registry::LinkReports(const kafka::BrokerConditions
   };
   if (!brokers.empty() && ForEachChild(broker::cluster::kLinksPath, add_link).ok())
     ForEachChild(broker::cluster::kLinkReportsPath, add_report).IgnoreError();
+  const auto add_topic = [&](const service::ListEntry& entry) {
+    kafka::AddLinkedTopic(entry.data.value_or(""), &links);
+  };
+  if (!links.empty()) ForEachChild(broker::cluster::kLinkedTopicsPath, add_topic).IgnoreError();
   return links;
 }
 

@@ -40,9 +40,8 @@ absl::Status CheckAclCopy(LinkCommand& command, const cluster::AclsByResource& t
   for (const std::string& text : copy.uncopied) found->warnings.push_back("ACL not copied: " + text);
   for (const std::string& text : copy.different) found->warnings.push_back("the ACL " + text);
   if (!copy.uncopied.empty()) {
-    SYNOD_ASSIGN_OR_RETURN(const auto stored, command.store.Get(cluster::kFeaturesPath));
-    const auto features = cluster::DecodeFeatures(stored.has_value() ? stored->data.value_or("") : "");
-    if (!features.ok() || !features->contains(cluster::kLinkChangesFeature))
+    SYNOD_ASSIGN_OR_RETURN(const bool upgraded, command.store.HasFeature(cluster::kLinkChangesFeature));
+    if (!upgraded)
       found->errors.emplace_back("--acls: at such an ACL, a broker of release 0.4 may copy none; finish the upgrade");
   }
   std::vector<std::string> removed;

@@ -176,6 +176,9 @@ absl::Status PauseLink(LinkCommand& command) {
   SYNOD_RETURN_IF_ERROR(WarnOfStandstill(command, link.Following()));
   if (link.Following().size() < link.topics.size())
     command.Say("warning", "late writes to the source's promoted topics are not reported meanwhile");
+  if (link.link.acls && !link.link.ended)
+    command.Say("warning",
+                "ACLs are not copied meanwhile, so rights that are taken away at the source stay in force here");
   SYNOD_RETURN_IF_ERROR(SetLinkPaused(command, true));
   command.Say("done", absl::StrCat("Paused link ", link.name, ". It copies nothing until `synod link resume ",
                                    link.name, "`, and its topics stay read-only."));

@@ -1,8 +1,13 @@
 // link create: checks both clusters, and writes the link with the topics that it attaches.
 #include <algorithm>
+#include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/kafka_transactions.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/preflight.h"
 #include "broker/tools/cli/links/queries.h"
@@ -26,7 +31,51 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   return CheckOtherLinks(command.store, wanted);
 }
 
+// Kafka's protocol does not tell whose offsets are pending, but the names of their znodes do.
+absl::StatusOr<std::set<int64_t>> ProducersWithOffsetsIn(LinkStore& store, const std::vector<std::string>& topics) {
+  SYNOD_ASSIGN_OR_RETURN(const auto groups, store.Children(cluster::kGroupsPath));
+  std::set<int64_t> producers;
+  for (const client::ListEntry& group : groups) {
+    SYNOD_ASSIGN_OR_RETURN(const auto pending, store.Children(absl::StrCat(std::string(cluster::kGroupsPath), "/",
+                                                                           group.name, "/pending")));
+    for (const client::ListEntry& offset : pending) {
+      const std::vector<std::string> parts = absl::StrSplit(offset.name, absl::MaxSplits('-', 2));
+      int64_t id = 0;
+      if (parts.size() == 3 && absl::SimpleAtoi(parts[0], &id) &&
+          std::ranges::binary_search(topics, cluster::UnescapeName(parts[2]).value_or("")))
+        producers.insert(id);
+    }
+  }
+  return producers;
+}
+
 }  // namespace
+
+absl::Status AbortTransactionsIn(LinkCommand& command, const std::vector<std::string>& topics, bool execute) {
+  if (topics.empty()) return absl::OkStatus();
+  const TransactionList list = ListTransactions(*command.local, /*unfinished_only=*/true);
+  absl::Status status;
+  if (!list.failures.empty()) status = absl::UnavailableError("cannot list all transactions: " + list.failures.front());
+  if (list.transactions.empty()) return status;
+  SYNOD_ASSIGN_OR_RETURN(const std::set<int64_t> producers, ProducersWithOffsetsIn(command.store, topics));
+  const auto in_topics = [&topics](const TopicPartition& name) {
+    return std::ranges::binary_search(topics, name.topic);
+  };
+  for (const KafkaTransaction& each : list.transactions) {
+    if (!each.open() || (!producers.contains(each.producer_id) && std::ranges::none_of(each.partitions, in_topics)))
+      continue;
+    if (const absl::Status aborted = execute ? AbortTransaction(*command.local, each) : absl::OkStatus();
+        !aborted.ok()) {
+      status.Update(absl::FailedPreconditionError(
+          absl::StrCat("cannot abort the transaction of ", each.id, ": ", aborted.message())));
+      continue;
+    }
+    command.Say("warning",
+                absl::StrCat("the open transaction of ", each.id, " has records or offsets in these topics, and ",
+                             execute ? "was" : "will be", " aborted"));
+  }
+  return status;
+}
 
 StoredLink::Topic AttachedTopic(const std::string& link, const std::string& name, const kafka::Topic& copy,
                                 const kafka::Topic& original) {
@@ -82,11 +131,19 @@ absl::Status CreateLink(LinkCommand& command) {
   if (!found.errors.empty() && (o.check || !o.force))
     return absl::FailedPreconditionError(
         "nothing was changed; correct the errors above, or create the link with --force");
+  if (!o.attach) existing.clear();
   if (o.check) {
+    SYNOD_RETURN_IF_ERROR(AbortTransactionsIn(command, existing, /*execute=*/false));
     command.Say("done", "The link can be created. Nothing was changed.");
     return absl::OkStatus();
   }
   SYNOD_RETURN_IF_ERROR(command.store.Create(link));
+  // Only now, when no further one can write to the topics.
+  if (const absl::Status status = AbortTransactionsIn(command, existing, /*execute=*/true); !status.ok()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "created link ", o.name, ", but: ", status.message(),
+        ". End the open transactions of its topics with `synod transaction list --unfinished` and `abort`"));
+  }
   command.Say("done",
               absl::StrCat("Created link ", o.name, ". Every broker needs ", o.name,
                            ".properties in its synod.link.config.dir; see `synod link describe ", o.name, "`."));

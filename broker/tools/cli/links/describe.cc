@@ -54,7 +54,8 @@ std::string SeenGroupsText(const JsonValue& seen) {
   if (seen["unlisted"] != 0) absl::StrAppend(&text, ", and ", LinkCell(seen["unlisted"]), " more are not listed");
   if (seen["read_ms"].is_null()) return text + "; not all have been read";
   const absl::Time read = absl::FromUnixMillis(seen["read_ms"].get<int64_t>());
-  return text + absl::FormatTime(", as of %Y-%m-%d %H:%M:%S UTC", read, absl::UTCTimeZone());
+  return text +
+         absl::FormatTime(", as of %Y-%m-%d %H:%M:%S UTC (this view can be a minute old)", read, absl::UTCTimeZone());
 }
 
 void PrintLinkHeading(const JsonValue& link, std::ostream& out) {

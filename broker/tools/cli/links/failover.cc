@@ -83,7 +83,8 @@ absl::Status WarnOfSkippingGroups(LinkCommand& command, const StoredLink& link,
   if (seen.read_ms == 0)
     doubts.emplace_back("the brokers have never read all groups of the source, or run release 0.4");
   SYNOD_ASSIGN_OR_RETURN(const bool upgraded, command.store.HasFeature(cluster::kLinkChangesFeature));
-  if (!upgraded) doubts.emplace_back("the feature link.changes is not enabled, and a broker of 0.4 records no offsets");
+  if (!upgraded)
+    doubts.emplace_back("the feature link.changes is not in force, and a broker of 0.4 records no offsets");
   if (!refused.empty()) doubts.push_back("the source did not give the offsets of " + SomeNames(refused));
   if (seen.omitted > 0)
     doubts.push_back("there was no room to record the offsets of " +
@@ -115,7 +116,7 @@ absl::Status FailOverLink(LinkCommand& command) {
       command.Say("warning", name + " lacks the records and group offsets since it was excluded from the link");
     if (!link.report.lagging.contains(name)) continue;
     const cluster::LinkLag& lag = link.report.lagging.at(name);
-    command.Say("warning", absl::StrCat(name, " lacks at least ", Grouped(lag.records),
+    command.Say("warning", absl::StrCat(name, lag.records > 0 ? " lacks at least " + Grouped(lag.records) : " may lack",
                                         " records, and has not been complete for at least ", lag.seconds, " s"));
   }
   if (link.report.topics_cut) command.Say("warning", "more topics lag than the brokers list");

@@ -16,7 +16,7 @@ namespace {
 constexpr auto kFencedResource = static_cast<int8_t>(kafka::ConfigResource::kTopic);
 // A KRaft controller takes 10,000, but a broker with ZooKeeper writes them one by one, within our timeout.
 constexpr size_t kFencesPerRequest = 1000;
-constexpr char kFenceByHand[] = "; stop the producers yourself, and add --fenced";
+constexpr char kFenceByHand[] = "stop the producers yourself, and add --fenced to `synod link promote`";
 
 // The first error code.
 absl::StatusOr<int16_t> SetReadOnly(BrokerConnections& brokers, const std::vector<std::string>& topics, bool read_only,
@@ -52,7 +52,8 @@ absl::StatusOr<SourceFence> SourceFence::Choose(BrokerConnections* source, std::
     const absl::Status listed = ListKafkaAcls(*source, {.type = broker::access::ResourceType::kCluster}).status();
     if (!listed.ok())
       return absl::FailedPreconditionError(
-          absl::StrCat("cannot fence the source with an ACL (", listed.message(), ")", kFenceByHand));
+          absl::StrCat("cannot fence the source: a Synod source needs AlterConfigs on the topics, and Kafka an ACL (",
+                       listed.message(), "). Grant the rights, or else ", kFenceByHand));
   }
   return SourceFence(source, std::move(topics), error == 0);
 }
@@ -73,7 +74,7 @@ absl::Status SourceFence::CheckReaders() const {
   });
   if (open.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat("the source has no ACL for ", SomeNames(open),
-                                                    ", so a first one could lock out all readers", kFenceByHand));
+                                                    ", so a first one could lock out all readers; ", kFenceByHand));
 }
 
 absl::StatusOr<std::set<std::string>> SourceFence::FencedOn(kafka::KafkaConnection& connection) const {

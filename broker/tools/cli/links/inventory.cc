@@ -206,7 +206,9 @@ absl::Status CheckSourceTopics(LinkCommand& command, const StoredLink& link, con
   for (const auto& [fate, problem] :
        {std::pair(Fate::kRecreated, "were created again since they were copied; delete them here to copy the new ones"),
         std::pair(Fate::kDeletedHere, "were deleted here after their promotion; see `synod link describe`"),
-        std::pair(Fate::kNotCopied, "are new or not copied; see `synod link describe`")}) {
+        std::pair(
+            Fate::kNotCopied,
+            "are new or not copied; see `synod link describe`, and check that the link's user may describe them")}) {
     std::erase_if(fates[fate], [&selection](const std::string& name) { return !selection.HasTopic(name); });
     if (fates[fate].empty()) continue;
     return absl::FailedPreconditionError(absl::StrCat("the source's topics ", SomeNames(fates[fate]), " ", problem,

@@ -49,8 +49,11 @@ absl::Status DeleteLink(LinkCommand& command) {
   for (const cluster::LinkFault& fault : link.report.faults) {
     if (fault.reason == cluster::kLinkStranded) command.Say("warning", fault.ToString());
   }
-  if (!link.topics.empty() && link.report.watched == 0)
-    command.Say("warning", "the source has not answered lately, so it may have records that were not copied");
+  int64_t promoted = 0;
+  for (const auto& [name, topic] : link.topics) promoted += std::max<int64_t>(std::ssize(topic.partitions), 1);
+  if (link.report.watched < promoted)
+    command.Say("warning", absl::StrCat("the source has lately answered for ", link.report.watched, " of ", promoted,
+                                        " promoted partitions, so it may have records that were not copied"));
   SYNOD_RETURN_IF_ERROR(command.store.Delete(link));
   command.Say("done", "Deleted link " + link.name + ". Its topics stay, and so does a fence at the source.");
   return absl::OkStatus();
@@ -86,7 +89,9 @@ absl::Status UnfenceLink(LinkCommand& command) {
         .push_back(name);
   }
   if (topics.empty()) {
-    command.Say("done", "The link has set no such fence.");
+    command.Say("done",
+                "The link has set no such fence. That of a deleted link must be removed by hand: an ACL that denies "
+                "Write to User:*, or synod.read.only.");
     return absl::OkStatus();
   }
   if (!present.empty()) {

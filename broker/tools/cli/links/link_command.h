@@ -51,6 +51,9 @@ StoredLink::Topic AttachedTopic(const std::string& link, const std::string& name
                                 const kafka::Topic& original);
 // FailedPrecondition: a link of another name has one of its topics, or copies ACLs too. create.cc
 absl::Status CheckOtherLinks(LinkStore& store, const StoredLink& wanted);
+// Names the open transactions here that have records or offsets in the sorted `topics`, and aborts them if `execute`.
+// A following partition takes no marker, so their commits would succeed without their records. create.cc
+absl::Status AbortTransactionsIn(LinkCommand& command, const std::vector<std::string>& topics, bool execute);
 
 absl::Status ListLinks(LinkCommand& command);     // describe.cc
 absl::Status DescribeLink(LinkCommand& command);  // describe.cc

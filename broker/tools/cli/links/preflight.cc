@@ -91,9 +91,10 @@ class LinkPreflight {
     const std::vector<TopicPartition> partitions = PartitionsOfTopics(source_, {topic});
     if (partitions.empty()) return;
     const kafka::Partition& first = *source_.metadata().Find(partitions.front());
-    if (ReplicasOf(first) > local_.metadata().brokers.size())
+    const bool is_new = !local_.metadata().topics.contains(topic);  // an attached one keeps its replicas
+    if (is_new && ReplicasOf(first) > local_.metadata().brokers.size())
       errors_["--replication-factor exceeds the number of brokers"].push_back(topic);
-    if (ReplicasOf(first) < first.replicas.size())
+    if (is_new && ReplicasOf(first) < first.replicas.size())
       warnings_[absl::StrCat(ReplicasOf(first), " replicas instead of ", first.replicas.size())].push_back(topic);
     if (IdOfTopic(source_.metadata().topics.at(topic)).empty())
       warnings_["without topic ids, which came with Kafka 2.8, a recreated topic is noticed only by its records"]

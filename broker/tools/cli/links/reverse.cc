@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/link_rules.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
@@ -45,6 +46,7 @@ class Reversal {
 
     command_.Say("plan", absl::StrCat("Promote link ", o_.name, ", and replace it with link ", o_.new_name,
                                       " at the source, whose brokers need ", o_.new_name, ".properties."));
+    WarnOfOwnTopics(*old);
     if (!o_.execute) {
       if (!IsPromoted(*old)) return PromoteLink(command_);
       command_.Say("plan", "It is promoted already. Nothing was changed; add --execute to do the rest.");
@@ -90,6 +92,17 @@ class Reversal {
         link.topics[name] = AttachedTopic(o_.new_name, name, there.at(name), here.at(name));
     }
     return link;
+  }
+
+  void WarnOfOwnTopics(const StoredLink& old) const {
+    const cluster::LinkSelection selection(old.link);
+    std::vector<std::string> own;
+    for (const auto& [name, topic] : command_.local->metadata().topics) {
+      if (selection.HasTopic(name) && !command_.source->metadata().topics.contains(name)) own.push_back(name);
+    }
+    if (!own.empty())
+      command_.Say("warning",
+                   "the new link also copies these topics, which the source lacks or has deleted: " + SomeNames(own));
   }
 
   // The source's ends in the promoted topics.
@@ -167,7 +180,7 @@ class Reversal {
       command_.Say("step", "The source's brokers reach this cluster.");
       if (!IsPromoted(old)) status = PromoteLink(command_);
     }
-    // An empty link that stays behind does no harm, and the next run uses it.
+    // An empty link that stays behind is shown as a fault, and the next run uses it.
     if (const auto empty = there_.Read(o_.new_name); !status.ok() && empty.ok() && empty->topics.empty())
       there_.Delete(*empty).IgnoreError();
     return status;

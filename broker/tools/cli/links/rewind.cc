@@ -69,7 +69,7 @@ void SayPlanOf(LinkCommand& command, const TopicPartition& name, const SurveyedP
   const cluster::RewindPlan& plan = partition.plan;
   const auto say = [&](const auto&... words) { command.Say("plan", absl::StrCat(name.ToString(), ": ", words...)); };
   const auto printing = [&name](int64_t from) {
-    return absl::StrCat("; `synod consume ", name.topic, " --partition ", name.partition, " --from ", from,
+    return absl::StrCat("; `synod --json consume ", name.topic, " --partition ", name.partition, " --from ", from,
                         " --until-end` prints them");
   };
   if (plan.lost_from < plan.end.offset)
@@ -146,8 +146,7 @@ absl::Status RewindLink(LinkCommand& command) {
   const std::vector<std::string> topics = TopicsToRewind(command, link, selected);
   SYNOD_ASSIGN_OR_RETURN(RewindSurvey survey,
                          SurveyForRewind(command, link, PartitionsOfTopics(*command.local, topics)));
-  std::vector<std::string> unsupported;
-  bool changes = false;
+  std::vector<std::string> unsupported, changed;
   for (auto entry = survey.begin(); entry != survey.end();) {
     const auto& [name, partition] = *entry;
     SayPlanOf(command, name, partition);
@@ -155,9 +154,12 @@ absl::Status RewindLink(LinkCommand& command) {
     const bool is_plain_cut = partition.plan.action == RewindAction::kCut && partition.logs.tombstone_ms < 0;
     const bool waits = !can_copy_again && !keeps && !is_plain_cut;
     if (waits) unsupported.push_back(name.ToString());
-    changes |= !keeps && !waits;
+    if (!keeps && !waits) changed.push_back(name.topic);
     entry = waits || (keeps && partition.logs.source_start < 0) ? survey.erase(entry) : std::next(entry);
   }
+  const bool changes = !changed.empty();
+  // Before the groups are read, because a commit would move them.
+  SYNOD_RETURN_IF_ERROR(AbortTransactionsIn(command, changed, command.options.execute));
   SYNOD_ASSIGN_OR_RETURN(const RestoredGroups groups, GroupsToSetBack(command, link, topics, survey));
   for (const auto& [name, offsets] : groups)
     command.Say("plan", absl::StrCat("Group ", name, " goes back in ", Counted(offsets.size(), "partition"), "."));

@@ -26,7 +26,7 @@ class LinkStore : public ClusterZnodes {
   absl::StatusOr<std::map<std::string, StoredLink>> ReadAll() { return kafka::ReadStoredLinks(Reader()); }
   absl::StatusOr<StoredLink> Read(const std::string& name) { return kafka::ReadStoredLink(Reader(), name); }
 
-  // FailedPrecondition: the feature link.changes is not enabled.
+  // FailedPrecondition: the feature link.changes is not enabled, or a broker lacks it.
   absl::Status CheckLinkChanges();
 
   // With a `link.version`, it adds the topics to that version of an existing link, and then replaces its settings.
