@@ -84,6 +84,15 @@ absl::Status CheckLinkAcls(LinkCommand& command, LinkFindings* found) {
     found->warnings.push_back(
         "the source denies all writes, which is copied unless it is the fence of an existing link: " +
         SomeNames(fenced));
+  // An attached topic has been promoted from this source before, and that link is gone.
+  std::erase_if(fenced, [&command, selection = cluster::LinkSelection(command.options.link)](const std::string& name) {
+    return !command.options.attach || !selection.HasTopic(name) || !command.local->metadata().topics.contains(name);
+  });
+  if (!fenced.empty())
+    found->errors.push_back(
+        "an earlier promotion's fence would be copied, and neither cluster would accept writes; "
+        "remove the ACL that denies Write to User:* at the source: " +
+        SomeNames(fenced));
   if (const absl::Status status = CheckAclCopy(command, theirs, found); !status.ok())
     found->errors.push_back(absl::StrCat("--acls: cannot compare with this cluster's ACLs: ", status.message()));
   return absl::OkStatus();

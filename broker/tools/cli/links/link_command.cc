@@ -46,9 +46,7 @@ absl::Status DeleteLink(LinkCommand& command) {
   SYNOD_RETURN_IF_ERROR(
       command.store.Change(command.options.name, {}, nullptr, [](cluster::Link* link) { link->ended = true; }));
   SYNOD_ASSIGN_OR_RETURN(const StoredLink link, read_unused());
-  for (const cluster::LinkFault& fault : link.report.faults) {
-    if (fault.reason == cluster::kLinkStranded) command.Say("warning", fault.ToString());
-  }
+  for (const cluster::LinkFault& fault : link.report.faults) command.Say("warning", fault.ToString());
   int64_t promoted = 0;
   for (const auto& [name, topic] : link.topics) promoted += std::max<int64_t>(std::ssize(topic.partitions), 1);
   if (link.report.watched < promoted)
