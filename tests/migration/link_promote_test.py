@@ -145,7 +145,8 @@ def test_every_topic_and_group_is_accounted_for(sites):
         fill(east, ["all-new"], {})
         assert "all-new" in running.stdout.read()
     assert running.returncode == 1
-    west.wait_healthy("all", 2)
+    wait(lambda: [west.describe("all")[key] for key in ("partitions", "lag_records", "fault_count")] == [2, 0, 1], "all-new is copied")
+    assert west.faults("all") == {("", "fenced")}
     with start_promotion(west, "all", *source, "--settle", "2s") as running:
         running.send_signal(signal.SIGSTOP)
         fill(east, ["late"], {"all-late": {("late", 0): 1}})
