@@ -106,6 +106,12 @@ def test_the_copy_never_allows_more_than_the_source(tmp_path):
         wait(lambda: not uncopied(west), "the fault ends with the link")
         assert marked(west) == {"staff"}
 
+        east.synod("topic", "acl", "add", "--topic", "plain", "--deny-principal", "User:*", "--operation", "All")
+        wait(lambda: west.faults("east") == {("plain", "denied")}, "a promoted topic that cannot be watched is a fault")
+        assert "late writes are not noticed" in west.synod("link", "delete", "east")
+        east.synod("topic", "acl", "add", "--topic", "staff", "--deny-principal", "User:*", "--operation", "Write")
+        assert "earlier promotion's fence" in west.synod(*create, "--attach", "--check", code=1)
+
         # A broker that no longer offers the feature does not lift a Deny.
         restart(west, "acl.ranges")
         assert (visible(west, NEAR), visible(west, FAR)) == (TOPICS, ["plain"])
