@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/cluster/losses.h"
+#include "broker/replication/replica_rewind.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::links {
@@ -207,7 +208,7 @@ void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions&
       cursor_.OnRecords(before, answer.high_watermark, asked_ms, context_.clock->WallMillis(), &records);
   idle_ &= answer.high_watermark <= before.end;
   if (fault.reason.empty() || !records.empty()) {
-    if (!replica()->NoteCompaction(records, answer.compacted_offset, answer.high_watermark))
+    if (!replica()->rewind().NoteCompaction(records, answer.compacted_offset, answer.high_watermark))
       return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
   }
   if (!records.empty()) {

@@ -8,6 +8,7 @@
 #include "broker/cluster/link_image.h"
 #include "broker/replication/directories/log_directory.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/replica_rewind.h"
 
 namespace synod::broker::replication {
 namespace {
@@ -36,7 +37,7 @@ bool ElectionAcceptedSince(const Partition& partition, LeaderEpoch epoch) {
 }
 
 bool RewindPermitted(const Partition& partition) {
-  if (partition.follows_rewind()) return true;
+  if (partition.rewind().following()) return true;
   const cluster::LinkedTopic* const topic = partition.directory()->image().links().Following(partition.topic_id());
   if (topic == nullptr) return false;
   const cluster::LinkedPartition permit = topic->partition(partition.name().partition);

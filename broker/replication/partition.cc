@@ -7,6 +7,7 @@
 #include "broker/log/shortage.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/quarantine/tail_copy.h"
+#include "broker/replication/replica_rewind.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -43,7 +44,8 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
       high_watermark_(
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
       reported_(reported.value_or(high_watermark_ > 0)),
-      damage_(std::make_unique<LogDamage>(this, surroundings)) {
+      damage_(std::make_unique<LogDamage>(this, surroundings)),
+      rewind_(std::make_unique<ReplicaRewind>(this)) {
   if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events)) TruncateTo(*corrupt);
   log_->SettleMarkers(high_watermark_);
 }
@@ -169,7 +171,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   if (!assignment.linked) log_->BeginEpoch(state.leader_epoch);
   tail_copy_.reset();
-  follows_rewind_ = false;
+  rewind_->OnLeading();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
                                           log_->end_offset(), ", ISR ", ToString(state.isr)));
@@ -346,8 +348,7 @@ void Partition::Retain() {
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log_->settings().compact || compaction_held_ || follows_rewind_ || AwaitsRewind() || !Intact())
-    return std::nullopt;
+  if (!log_->settings().compact || compaction_held_ || rewind_->Pending() || !Intact()) return std::nullopt;
   if (leadership_.has_value()) {
     log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {

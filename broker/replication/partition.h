@@ -34,6 +34,7 @@ namespace synod::broker::replication {
 
 class LogDamage;
 class Partition;
+class ReplicaRewind;
 class TailCopy;
 
 // How far a reader may read.
@@ -174,14 +175,7 @@ class Partition {
   absl::Status AppendCopied(const OwnedBytes& batches);
   // Deletes the committed records below `offset`, or starts over there if the log ends earlier. REQUIRES: linked().
   void FollowSourceStart(int64_t offset);
-  // Applies a permit before it leads in `epoch`: rests, sets records aside (B28), and truncates or empties the log.
-  // False: call again later.
-  bool Rewind(const cluster::LinkedPartition& permit, LeaderEpoch epoch);
-  // Call for every fetch from a leader or source, before its `batches` are appended. `their_compacted` is that log's
-  // compacted offset, or -1; `their_end` is its high watermark. False: they must not be appended.
-  bool NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end);
-  // Following: its leader has applied a permit, and this replica has yet to.
-  bool follows_rewind() const { return follows_rewind_; }
+  ReplicaRewind& rewind() const { return *rewind_; }
 
   // ---- leading: followers ----
   // A follower's log agrees with this one up to `offset`, and it asks for more: it has everything below.
@@ -235,6 +229,7 @@ class Partition {
   void ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log);
 
  private:
+  friend class ReplicaRewind;
   using Waits = absl::btree_map<Wait, absl::AnyInvocable<void(ErrorCode)>>;
   void Notify(PartitionObserver::Change change);
   log::Appended FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes);
@@ -258,17 +253,6 @@ class Partition {
   void Break(absl::Status why);
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
-  // Up to this offset the log may agree with a leader's in which `epoch` ends at `end_offset`.
-  int64_t CommonEnd(LeaderEpoch epoch, int64_t end_offset) const;
-  // Follows a rewind of the leader. kNothing: the rest of the answer applies.
-  Taken TakeRewind(const protocol::FetchResponse::Responses::Partitions& answer);
-  // Its last records may yet be cut, so compaction must not use them.
-  bool AwaitsRewind() const;
-  // As PartitionLog's. nullopt: ask again later.
-  std::optional<bool> CompactionReaches(int64_t offset);
-  // Sets the whole log aside, and begins an empty one at `offset`. False: call again later.
-  bool Restart(int64_t offset, const log::RewindState& state);
-  bool Store(const log::RewindState& state);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
   // Whether the records from `offset` on are in quarantine. If not, it begins to copy them there (B28).
@@ -295,6 +279,7 @@ class Partition {
   int64_t leader_purged_offset_ = 0;      // as last fetched
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // following: as the state says
   std::unique_ptr<LogDamage> damage_;
+  std::unique_ptr<ReplicaRewind> rewind_;
   std::unique_ptr<TailCopy> tail_copy_;  // null unless a truncation waits for it
   // The leader epoch and the leader's purged offset under which the open transactions were fetched.
   std::optional<std::pair<LeaderEpoch, int64_t>> fetched_under_;
@@ -306,7 +291,6 @@ class Partition {
   uint64_t rewrites_ = 0;
   bool compaction_held_ = false;
   bool compacting_ = false;
-  bool follows_rewind_ = false;
   bool needs_sync_ = surroundings_->options->sync_before_ack;  // before own_offset() covers the last append
   bool retired_ = false;
   bool log_dead_ = false;  // a disk error may have left it halfway through a change

@@ -8,6 +8,7 @@
 #include "broker/replication/log_damage.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/quarantine/tail_copy.h"
+#include "broker/replication/replica_rewind.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -74,7 +75,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   }
   damage_->OnAnswer(answer);
   if (error != ErrorCode::kNone || damage_->from() >= 0) return Taken::kRefused;
-  if (const Taken rewound = TakeRewind(answer); rewound != Taken::kNothing) return rewound;
+  if (const Taken rewound = rewind_->Take(answer); rewound != Taken::kNothing) return rewound;
   if (answer.diverging_epoch.has_value()) {
     return TakeDivergence(LeaderEpoch(answer.diverging_epoch->epoch), answer.diverging_epoch->end_offset,
                           answer.log_start_offset);
@@ -82,7 +83,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   leader_high_watermark_ = answer.high_watermark;
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
   if (taken != Taken::kNothing) return taken;
-  if (!NoteCompaction(answer.records.value_or(""), answer.compacted_offset, answer.high_watermark))
+  if (!rewind_->NoteCompaction(answer.records.value_or(""), answer.compacted_offset, answer.high_watermark))
     return Taken::kNoRoom;
   if (answer.records.has_value() && !answer.records->empty()) {
     taken = TakeRecords(ShareFrom(buffer, *answer.records));
@@ -164,16 +165,8 @@ Partition::Taken Partition::TakeRecords(const OwnedBytes& records) {
   return Taken::kAppended;
 }
 
-// Up to the end of `epoch` there, and of the same or the next smaller epoch here, the two logs may agree; behind it
-// they do not.
-int64_t Partition::CommonEnd(LeaderEpoch epoch, int64_t end_offset) const {
-  const log::EpochEnd own = log_->EndOfEpoch(epoch);
-  const int64_t to = own.end_offset < 0 ? end_offset : std::min(end_offset, own.end_offset);
-  return std::clamp(to, log_->start_offset(), log_->end_offset());
-}
-
 Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start) {
-  const int64_t to = CommonEnd(epoch, end_offset);
+  const int64_t to = CommonEnd(*log_, epoch, end_offset);
   // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
   const bool unclean = log_->last_epoch() < unclean_epoch_;
   if ((unclean || to < high_watermark_) && !SetAside(to)) return Taken::kRefused;

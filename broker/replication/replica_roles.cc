@@ -7,6 +7,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/replication/replica_rewind.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -81,7 +82,7 @@ void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info
 bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
   const cluster::LinkedTopic* const topic = parts_.image->links().Following(partition->topic_id());
   if (topic == nullptr || epoch < topic->epoch_floor || epoch == partition->epoch()) return true;
-  return partition->Rewind(topic->partition(partition->name().partition), epoch);
+  return partition->rewind().Apply(topic->partition(partition->name().partition), epoch);
 }
 
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {

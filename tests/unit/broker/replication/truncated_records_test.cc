@@ -8,6 +8,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/read_error.h"
 #include "broker/log/wal/wal_replay.h"
+#include "broker/replication/replica_rewind.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -189,7 +190,7 @@ TEST_F(TruncatedRecordsTest, B28ARewindSetsAsideWhatACorruptHeaderMakesItRemove)
   brokers_.disk(1).FlipBit(kFirstSegment, 7, 0);
   Partition* const replica = brokers_.Replica(1);
   const cluster::LinkedPartition permit{.rewind_epoch = replica->log()->last_epoch(), .rewind_offset = 2};
-  ASSERT_TRUE(brokers_.RunUntil([&] { return replica->Rewind(permit, replica->epoch() + 1); }));
+  ASSERT_TRUE(brokers_.RunUntil([&] { return replica->rewind().Apply(permit, replica->epoch() + 1); }));
   ASSERT_EQ(replica->log()->end_offset(), 0);
   Records adopted = Adopt(1);
   adopted.merge(Adopt(1));  // one copy is from before the damage was found

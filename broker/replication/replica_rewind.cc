@@ -1,0 +1,138 @@
+#include "broker/replication/replica_rewind.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/link_image.h"
+#include "broker/log/read_error.h"
+#include "broker/replication/loss_reports.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::replication {
+namespace {
+
+using Taken = Partition::Taken;
+
+// Whether compaction has removed some of the records that would follow the offset `end`.
+bool HasCompactionGaps(std::string_view batches, int64_t end) {
+  while (batches.size() >= kBatchHeaderBytes) {
+    const BatchHeader batch = BatchHeader::Decode(batches);
+    if (!batch.Fault().empty() || batch.size_bytes() > batches.size()) break;
+    if (batch.base_offset > end || batch.record_count <= batch.last_offset_delta) return true;
+    end = batch.next_offset();
+    batches.remove_prefix(batch.size_bytes());
+  }
+  return false;
+}
+
+}  // namespace
+
+// Up to the end of `epoch` there, and of the same or the next smaller epoch here, the two logs may agree; behind it
+// they do not.
+int64_t CommonEnd(const log::PartitionLog& log, LeaderEpoch epoch, int64_t end_offset) {
+  const log::EpochEnd own = log.EndOfEpoch(epoch);
+  const int64_t to = own.end_offset < 0 ? end_offset : std::min(end_offset, own.end_offset);
+  return std::clamp(to, log.start_offset(), log.end_offset());
+}
+
+bool ReplicaRewind::Pending() const {
+  if (following_) return true;
+  const cluster::LinkedTopic* const topic = partition_.directory()->image().links().Following(partition_.topic_id());
+  if (topic == nullptr) return false;
+  const cluster::LinkedPartition linked = topic->partition(partition_.name().partition);
+  return linked.unconfirmed || (linked.rewind_offset >= 0 && log().end_offset() > linked.rewind_offset &&
+                                log().last_epoch() <= linked.rewind_epoch);
+}
+
+bool ReplicaRewind::Store(const log::RewindState& state) {
+  absl::Status status = log().SetRewindState(state);
+  return status.ok() || (partition_.FatalUnlessShortage(std::move(status)), false);
+}
+
+bool ReplicaRewind::NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end) {
+  log::RewindState state = log().rewind_state();
+  // Storing their end with every fetch would cost a sync each time, so it is stored once this log has reached it.
+  if (HasCompactionGaps(batches, log().end_offset())) {
+    state.compacted_offset =
+        their_compacted < 0 ? log::RewindState::kUnknownOffset : std::max(state.compacted_offset, their_compacted);
+  } else if (state.compacted_offset == log::RewindState::kUnknownOffset && log().end_offset() >= their_end) {
+    state.compacted_offset = std::max(their_compacted, their_end);
+  }
+  return state == log().rewind_state() || (partition_.directory()->is_open() && partition_.Intact() && Store(state));
+}
+
+std::optional<bool> ReplicaRewind::CompactionReaches(int64_t offset) {
+  // A running pass would be installed in the segments that stay.
+  if (partition_.compacting()) return std::nullopt;
+  absl::StatusOr<bool> reaches = log().CompactionReaches(offset);
+  if (reaches.ok()) return *reaches;
+  SLOG_WARN_LIMITED("{}: cannot rewind the log yet: {}", partition_.name().ToString(),
+                    std::string(reaches.status().message()));
+  if (!log::IsReadError(reaches.status())) partition_.FatalUnlessShortage(reaches.status());
+  return std::nullopt;
+}
+
+bool ReplicaRewind::Restart(int64_t offset, const log::RewindState& state) {
+  if (!partition_.SetAside(log().start_offset())) return false;
+  const bool unchanged = log().start_offset() == offset && log().end_offset() == offset;
+  if (!unchanged && partition_.StartAnewAt(offset, "synod link rewind copies it again") != Taken::kMoved) return false;
+  if (absl::Status status = log().purged_offset() > 0 ? log().SetPurgedOffset(0) : absl::OkStatus(); !status.ok())
+    return partition_.FatalUnlessShortage(std::move(status)), false;
+  return Store(state);
+}
+
+bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch epoch) {
+  log::RewindState state = log().rewind_state();
+  const bool restarts = permit.restart_epoch.value() > state.restarted_in;
+  const bool cuts = permit.rewind_offset >= 0 && log().end_offset() > permit.rewind_offset &&
+                    log().last_epoch() == permit.rewind_epoch;
+  if (!restarts && !cuts) return true;
+  partition_.Rest();
+  if (!partition_.directory()->is_open() || !partition_.Intact()) return false;
+  const int64_t start = log().start_offset(), offset = permit.rewind_offset;
+  const cluster::LogPosition end{log().last_epoch(), log().end_offset()};
+  const std::optional<bool> whole = restarts && !partition_.compacting() ? true : CompactionReaches(offset);
+  if (!whole.has_value()) return false;
+  // A permit to cut no longer applies to the changed log, so the followers' cue must be durable before the change.
+  state.rewound_in = epoch.value();
+  if (*whole) state.restarted_in = epoch.value();
+  if (!restarts && !Store(state)) return false;
+  if (*whole) {
+    if (!Restart(0, {.rewound_in = epoch.value(), .restarted_in = epoch.value()})) return false;
+  } else {
+    // A truncation cannot keep what follows a corrupt header.
+    const int64_t damaged = log().damaged_from();
+    if (!partition_.SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
+    partition_.LogInfo("truncating the log (synod link rewind)",
+                       absl::StrCat("from offset ", end.offset, " to ", offset));
+    if (offset < start ? partition_.StartAnewAt(offset, "synod link rewind") != Taken::kMoved
+                       : !partition_.TruncateTo(offset))
+      return false;
+  }
+  if (start < end.offset) ReportRewind(partition_, std::max(start, log().end_offset()), end);
+  return true;
+}
+
+Partition::Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
+  following_ =
+      answer.rewound_in >= 0 && answer.restarted_in >= 0 && answer.rewound_in != log().rewind_state().rewound_in;
+  if (!following_) return Taken::kNothing;
+  const auto& diverging = answer.diverging_epoch;
+  const int64_t cut = diverging.has_value() ? CommonEnd(log(), LeaderEpoch(diverging->epoch), diverging->end_offset)
+                                            : log().end_offset();
+  log::RewindState state = log().rewind_state();
+  const std::optional<bool> whole =
+      answer.restarted_in != state.restarted_in && !partition_.compacting() ? true : CompactionReaches(cut);
+  if (!whole.has_value()) return Taken::kRefused;
+  if (*whole) {
+    following_ = !Restart(answer.log_start_offset, {answer.rewound_in, answer.restarted_in});
+    return following_ ? Taken::kRefused : Taken::kMoved;
+  }
+  // After a crash the high watermark does not show that these records were committed.
+  if (diverging.has_value()) return partition_.SetAside(cut) ? Taken::kNothing : Taken::kRefused;
+  state.rewound_in = answer.rewound_in;
+  following_ = !Store(state);
+  return following_ ? Taken::kRefused : Taken::kNothing;
+}
+
+}  // namespace synod::broker::replication

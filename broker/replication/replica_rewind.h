@@ -1,0 +1,48 @@
+// What a replica does for `synod link rewind`: it truncates its log, or empties it for a new copy (C3).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "broker/cluster/link_znodes.h"
+#include "broker/replication/partition.h"
+
+namespace synod::broker::replication {
+
+// Up to this offset `log` may agree with a leader's in which `epoch` ends at `end_offset`.
+int64_t CommonEnd(const log::PartitionLog& log, LeaderEpoch epoch, int64_t end_offset);
+
+// Loop thread only. The partition owns it. What must survive a restart is in the log's RewindState.
+class ReplicaRewind {
+ public:
+  explicit ReplicaRewind(Partition* partition) : partition_(*partition) {}
+
+  // Applies a permit before the replica leads in `epoch`: rests, sets records aside (B28), and truncates or empties the
+  // log. False: call again later.
+  bool Apply(const cluster::LinkedPartition& permit, LeaderEpoch epoch);
+  // Follows a rewind of the leader. kNothing: the rest of the answer applies.
+  Partition::Taken Take(const protocol::FetchResponse::Responses::Partitions& answer);
+  // The leader has applied a permit, and this replica has yet to.
+  bool following() const { return following_; }
+  void OnLeading() { following_ = false; }
+  // The last records may yet be cut, so compaction must not use them.
+  bool Pending() const;
+
+  // Call for every fetch from a leader or source, before its `batches` are appended. `their_compacted` is that log's
+  // compacted offset, or -1; `their_end` is its high watermark. False: they must not be appended.
+  bool NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end);
+
+ private:
+  log::PartitionLog& log() const { return *partition_.log(); }
+  // As PartitionLog's. nullopt: ask again later.
+  std::optional<bool> CompactionReaches(int64_t offset);
+  // Sets the whole log aside, and begins an empty one at `offset`. False: call again later.
+  bool Restart(int64_t offset, const log::RewindState& state);
+  bool Store(const log::RewindState& state);
+
+  Partition& partition_;
+  bool following_ = false;
+};
+
+}  // namespace synod::broker::replication
