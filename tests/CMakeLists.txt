@@ -52,7 +52,8 @@ synod_test_library(replica_cluster SOURCES support/replica_cluster.cc DEPS broke
 set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver broker_disk
   broker_log)
 # The same in `--long` only: for their tests, the tree would have to hold half of the product or more.
-set(tsan_long_libraries stores frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server)
+set(tsan_long_libraries stores frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server
+  broker_tools_cli)
 # CI repeats these with the address and undefined-behaviour sanitizers: they pass buffers between a broker's sockets, threads and disks.
 set(lifetimes_libraries net broker_compression broker_log broker_disk)
 # `--asan` adds these, and `--long` all others. The sanitized simulators and fuzzers run most of their code.

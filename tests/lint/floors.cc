@@ -77,7 +77,8 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"coordinator/raft/transport", "coordinator/server/frontdoor/grpc", "coordinator/runtime/http",
         "coordinator/server/frontdoor/zookeeper", "coordinator/server", "coordinator/client", "coordinator/cli",
         "broker/peers", "broker/frontdoor", "broker/server", "coordinator/runtime/net",
-        "coordinator/migration/zkobserver", "broker/tools/client", "broker/tools/console", "broker/tools/schemas"}},
+        "coordinator/migration/zkobserver", "broker/tools/client", "broker/tools/console", "broker/tools/schemas",
+        "coordinator/base"}},
   };
   return *kGroups;
 }

@@ -1,3 +1,4 @@
+// Copied ACLs allow nothing that the source denies (C10).
 #include "broker/links/acl_copier.h"
 
 #include <gtest/gtest.h>
