@@ -72,7 +72,7 @@ void PrintLinkHeading(const JsonValue& link, std::ostream& out) {
       << "\nLag:            " << LinkLagText(link) << "\n";
   if (link["excluded"] != 0)
     out << "Not copied:     " << Counted(link["excluded"].get<size_t>(), "excluded topic") << ", still read-only\n";
-  if (link["following"] != link["excluded"] && link["group_pattern"] != "")
+  if (link["following"] != link["excluded"] && !LinkCell(link["group_pattern"]).empty())
     out << "Group offsets:  " << SeenGroupsText(link["group_offsets"]) << "\n";
   if (link["promoted"] != 0)
     out << "Late writes:    the source answers for " << LinkCell(link["watched_partitions"])

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/cluster/link_rules.h"
+#include "coordinator/base/check.h"
 
 namespace synod::sim {
 namespace {
