@@ -27,8 +27,8 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
   EXPECT_FALSE(cluster.ensemble.Get("/synod/features").has_value());
   EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
   EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data,
-            R"({"version":1,"enabled":["consumer.groups","eligible.replicas","log.dirs","purged.offset","topic.links",)"
-            R"("topic.undelete","transactions","undelete.groups"]})");
+            R"({"version":1,"enabled":["acl.ranges","consumer.groups","eligible.replicas","link.changes","log.dirs",)"
+            R"("purged.offset","topic.links","topic.undelete","transactions","undelete.groups"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 
