@@ -3,6 +3,7 @@ import argparse
 import contextlib
 import json
 import os
+import shutil
 import statistics
 import subprocess
 from collections import defaultdict
@@ -19,10 +20,14 @@ from thread_times import process_nanoseconds
 
 ENSEMBLES: Any = ensembles  # it has no type annotations
 SYSTEMS = {"kafka": "Kafka", "flushing": "Kafka, flushing", "old": "Synod, --old-bin", "unsynced": "Synod, no syncs", "synod": "Synod"}
+# Further runs of Synod in the row `sustained`, and the system whose rate each takes.
+RATE_OF = {"control": "synod", "matched": "kafka"}
+TITLES = SYSTEMS | {"control": "Synod, no housekeeping", "matched": "Synod, Kafka's rate"}
 RATE = 2000
 REPLICATED_BYTES = 3 * 500  # of a record's value
 SYNC_DELAYS_MS = (1, 5)
 SEGMENT_BYTES = 16 << 20
+CONTROL_SEGMENT_BYTES = 1 << 30
 
 Results = dict[str, float]
 
@@ -50,6 +55,7 @@ class KeyedBench:
         self._client = subprocess.Popen(["java", "-Xms1g", "-Xmx1g", "-cp", class_path, "synod.bench.KeyedLoad"], text=True,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=ENSEMBLES.die_with_parent)
         self._client_is_warm = False
+        self._rates: dict[str, int] = {}
 
     def close(self) -> None:
         self._client.kill()
@@ -60,19 +66,21 @@ class KeyedBench:
 
     def sustained(self) -> list[list[str]]:
         self._settings["log.retention.check.interval.ms"] = 30_000
-        return self._table([name for name in self._options.systems if name in ("kafka", "old", "synod")], 1, self._measure_sustained)
+        systems = [name for name in self._options.systems if name in ("kafka", "old", "synod")]
+        systems += [name for name, other in RATE_OF.items() if "synod" in systems and other in systems]
+        return self._table(systems, 1, self._measure_sustained)
 
     def _table(self, systems: list[str], rounds: int, measure: Callable[[str, str], Results]) -> list[list[str]]:
         results: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
         for number in range(rounds):
             for system in reversed(systems) if number % 2 else systems:
-                print(SYSTEMS[system], flush=True)
+                print(TITLES[system], flush=True)
                 with self._cluster(system) as brokers:
                     measured = measure(system, brokers)
                 print(json.dumps({"system": system, **measured}), file=self._raw, flush=True)
                 for title, value in measured.items():
                     results[title][system].append(value)
-        return [["what", *(SYSTEMS[system] for system in systems)],
+        return [["what", *(TITLES[system] for system in systems)],
                 *([title, *(kafka_comparison.cell(statistics.median(row[system]) if row[system] else None) for system in systems)]
                   for title, row in sorted(results.items()))]
 
@@ -107,7 +115,7 @@ class KeyedBench:
         yield
         self._ask("close")
 
-    def _ask(self, *words: object) -> Results:
+    def _ask(self, *words: object) -> dict[str, Any]:
         assert self._client.stdin
         assert self._client.stdout
         print(*words, file=self._client.stdin, flush=True)
@@ -129,10 +137,13 @@ class KeyedBench:
         result = self._ask("run", rate, seconds, consume)
         self._set_delay(0)
         writes, written, flushes, server_ns, client_ns = (now - then for now, then in zip(self._counters(), before, strict=True))
-        records, elapsed = result["records"], result["seconds"]
+        records, elapsed, worst = result["records"], result["seconds"], result["worst"]
+        result["worst"] = max(worst)
         result.update(rate=records / elapsed, writes=writes / elapsed, flushes=flushes / elapsed, server_us=server_ns / 1e3 / records,
                       client_us=client_ns / 1e3 / records, amplification=written / (records * REPLICATED_BYTES))
         print(f"  delay {delay_ms}, " + ", ".join(f"{key} {value:,.1f}" for key, value in result.items()), flush=True)
+        for start in range(0, len(worst), 30):
+            print(f"    worst ms of each second from {start}:", *worst[start:start + 30], flush=True)
         return result
 
     def _measure_keyed(self, system: str, brokers: str) -> Results:
@@ -159,15 +170,22 @@ class KeyedBench:
                 total += segment.stat().st_size
         return total
 
-    def _measure_sustained(self, _system: str, brokers: str) -> Results:
-        with self._producer(brokers, f"expiring 90 segment.bytes={SEGMENT_BYTES} retention.bytes={SEGMENT_BYTES}",
-                            f"compacted 10 segment.bytes={SEGMENT_BYTES} cleanup.policy=compact"):
+    def _measure_sustained(self, system: str, brokers: str) -> Results:
+        size = CONTROL_SEGMENT_BYTES if system == "control" else SEGMENT_BYTES
+        with self._producer(brokers, f"expiring 90 segment.bytes={size} retention.bytes={size}",
+                            f"compacted 10 segment.bytes={size} cleanup.policy=compact"):
             highest = self._run(0, self._options.seconds, consume=True)["rate"]
-            run = self._run(int(highest / 2), self._options.minutes * 60, consume=True)
+            rate = self._rates.setdefault(RATE_OF.get(system, system), int(highest / 2))
+            seconds = self._options.minutes * 60
+            if system == "control":  # it deletes nothing, so it ends before the disk is full or a segment rolls
+                room = min(shutil.disk_usage(self._options.data).free, 300 * size // 2)
+                seconds = min(seconds, 0.8 * room / (rate * REPLICATED_BYTES))
+            run = self._run(rate, seconds, consume=True)
             kept = {f"{topic} topic: stored at the end, % of written":
                     100 * self._stored_bytes(topic) / (share * run["records"] * REPLICATED_BYTES)
                     for topic, share in (("expiring", 0.9), ("compacted", 0.1))}
         return {**kept, "records/s, highest": highest, "records/s, sustained": run["rate"], "p50, ms": run["p50"], "p99, ms": run["p99"],
+                "worst second, ms": run["worst"], "seconds": run["seconds"],
                 "p99.9, ms": run["p999"], "p99 to the consumer, ms": run["consumer_p99"], "servers' us/record": run["server_us"],
                 "device flushes/s": run["flushes"], "device bytes per byte": run["amplification"],
                 "servers' resident memory, MB": sum(map(kafka_comparison.resident_megabytes, self._pids))}

@@ -2,6 +2,7 @@ package synod.bench;
 
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -102,6 +103,7 @@ public final class KeyedLoad {
   private String run(long rate, double seconds, boolean consumes) throws Exception {
     Histogram acknowledged = new Histogram();
     Histogram consumed = new Histogram();
+    long[] worstMillis = new long[(int) Math.ceil(seconds)];  // by the second in which a record was due
     expected = Long.MAX_VALUE;
     CompletableFuture<Void> consumer = consumes ? consume(consumed) : CompletableFuture.completedFuture(null);
     long began = System.nanoTime();
@@ -113,7 +115,10 @@ public final class KeyedLoad {
       byte[] key = Integer.toString(random.nextInt(KEYS)).getBytes();
       producer.send(new ProducerRecord<>(topic, null, beganMillis + (due - began) / 1_000_000, key, value), (where, error) -> {
         require(error);
-        acknowledged.add(System.nanoTime() - due);
+        long latency = System.nanoTime() - due;
+        acknowledged.add(latency);
+        int second = (int) Math.min((due - began) / 1_000_000_000, worstMillis.length - 1);
+        worstMillis[second] = Math.max(worstMillis[second], latency / 1_000_000);
       });
     }
     producer.flush();
@@ -121,8 +126,9 @@ public final class KeyedLoad {
     expected = acknowledged.count;
     consumer.get(120, TimeUnit.SECONDS);
     return String.format(Locale.ROOT,
-        "{\"records\": %d, \"seconds\": %.3f, \"p50\": %.1f, \"p99\": %.1f, \"p999\": %.1f, \"consumer_p99\": %.1f}",
-        acknowledged.count, elapsed, acknowledged.millis(0.5), acknowledged.millis(0.99), acknowledged.millis(0.999), consumed.millis(0.99));
+        "{\"records\": %d, \"seconds\": %.3f, \"p50\": %.1f, \"p99\": %.1f, \"p999\": %.1f, \"consumer_p99\": %.1f, \"worst\": %s}",
+        acknowledged.count, elapsed, acknowledged.millis(0.5), acknowledged.millis(0.99), acknowledged.millis(0.999), consumed.millis(0.99),
+        Arrays.toString(worstMillis));
   }
 
   public static void main(String[] arguments) throws Exception {
