@@ -24,16 +24,17 @@ bool IsLastReference(int descriptor) {
 
 }  // namespace
 
-absl::Status RemoveGradually(storage::FileSystem* files, const std::string& path) {
+absl::Status RemoveGradually(storage::FileSystem* files, const std::string& path, const std::atomic<bool>& urgent) {
   const absl::StatusOr<std::unique_ptr<storage::File>> file = files->Open(path, storage::OpenMode::kWrite);
   SYNOD_RETURN_IF_ERROR(files->Remove(path));
   uint64_t size = file.ok() ? (*file)->Size().value_or(0) : 0;
   if (size <= kFreedAtOnce || !IsLastReference(storage::DescriptorOf(**file))) return absl::OkStatus();
   while (size > kFreedAtOnce) {
-    size = (size - 1) / kFreedAtOnce * kFreedAtOnce;
+    const uint64_t step = urgent ? kUrgentlyFreedAtOnce : kFreedAtOnce;
+    size = (size - 1) / step * step;
     const auto began = std::chrono::steady_clock::now();
     if (!(*file)->Truncate(size).ok()) break;  // closing it frees the rest
-    std::this_thread::sleep_for(std::chrono::steady_clock::now() - began);
+    std::this_thread::sleep_for((std::chrono::steady_clock::now() - began) * (urgent ? 1 : 4));
   }
   return absl::OkStatus();
 }

@@ -186,8 +186,8 @@ absl::Status GuardedFileSystem::Rename(const std::string& from, const std::strin
 }
 
 absl::Status GuardedFileSystem::Remove(const std::string& path) {
-  return queue_->Change({path}, nullptr, [base = base_, path, waited_for = queue_->on_loop()] {
-    return waited_for ? base->Remove(path) : RemoveGradually(base, path);
+  return queue_->Change({path}, nullptr, [this, path, waited_for = queue_->on_loop()] {
+    return waited_for ? base_->Remove(path) : RemoveGradually(base_, path, removals_urgent_);
   });
 }
 

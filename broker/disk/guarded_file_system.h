@@ -1,6 +1,7 @@
 // The file system of one log directory, arranged so that a disk that hangs does not hang the loop (B23).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -43,6 +44,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
   absl::Status status() const override;
   void Reset() override;
   void SetWriteBehind(bool allowed) override;
+  void SetRemovalsUrgent(bool urgent) override { removals_urgent_ = urgent; }
 
   absl::StatusOr<std::unique_ptr<storage::File>> Open(const std::string& path, storage::OpenMode mode) override;
   absl::Status Rename(const std::string& from, const std::string& to) override;
@@ -65,6 +67,7 @@ class GuardedFileSystem final : public storage::FileSystem, public log::StallGua
   storage::FileSystem* const base_;
   const std::shared_ptr<DiskQueue> queue_;  // shared with the open files
   bool opens_cached_ = false;
+  std::atomic<bool> removals_urgent_ = false;
 };
 
 }  // namespace synod::broker::disk

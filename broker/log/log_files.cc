@@ -11,6 +11,13 @@
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
+namespace {
+
+// Removals are urgent if one has waited for so many polls, or if less than this part of the disk is free.
+constexpr int kUrgentRemovalPolls = 10;
+constexpr uint64_t kUrgentDiskPerFree = 10;
+
+}  // namespace
 
 LogFiles::LogFiles(storage::FileSystem* file_system, Executor* worker, size_t max_open, StallGuard* guard)
     : file_system_(file_system),
@@ -23,7 +30,11 @@ LogFiles::LogFiles(storage::FileSystem* file_system, Executor* worker, size_t ma
 void LogFiles::Poll() {
   space_.Poll();
   std::erase_if(removals_, [](const auto& removal) { return removal->state == Removal::State::kDone; });
+  const bool piled_up = !removals_.empty() && removals_.front()->polls >= kUrgentRemovalPolls;
+  const bool short_of_space = space_.full() || space_.free_bytes() < space_.total_bytes() / kUrgentDiskPerFree;
+  if (guard_ != nullptr) guard_->SetRemovalsUrgent(piled_up || short_of_space);
   for (const std::shared_ptr<Removal>& removal : removals_) {
+    ++removal->polls;
     if (removal->state != Removal::State::kToRepeat) continue;
     OnOutOfDescriptors();
     StartRemoval(removal);

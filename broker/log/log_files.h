@@ -56,7 +56,8 @@ class LogFiles {
   }
   // How often descriptors ran out.
   uint64_t descriptor_shortages() const { return descriptor_shortages_; }
-  // Measures the free space, and repeats removals that found no free descriptor. Call about once a second.
+  // Measures the free space, sets the pace of removals, and repeats those that found no free descriptor. Call about
+  // once a second.
   void Poll();
   // Call before a transactional batch or a marker is stored there: see DowngradeGuard::Raise.
   absl::Status PreventDowngrade(const std::string& partition_directory) {
@@ -96,6 +97,7 @@ class LogFiles {
   struct Removal {
     enum class State : uint8_t { kRunning, kDone, kToRepeat };
     std::string path;
+    int polls = 0;                               // since it was asked for
     std::atomic<State> state = State::kRunning;  // set by the worker
   };
   void StartRemoval(const std::shared_ptr<Removal>& removal);

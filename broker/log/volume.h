@@ -34,6 +34,8 @@ class StallGuard {
   // then returns OK, and its error becomes the status. Later calls and syncs, on any thread, see its effect; Exists
   // may not.
   virtual void SetWriteBehind(bool) {}
+  // While set, other threads delete large files faster, which slows syncs more.
+  virtual void SetRemovalsUrgent(bool) {}
 };
 
 // Sets write-behind for a scope. `guard` may be null.

@@ -116,6 +116,7 @@ void Volumes::BindLoopThread() {
 
 void Volumes::StopWorkers() {
   for (Disk& one : disks_) {
+    one.files.SetRemovalsUrgent(true);
     one.worker.Stop();
     one.reads.Stop();
   }

@@ -481,6 +481,10 @@ TEST_F(GuardedFileSystemTest, AWorkerFreesALargeFileInStepsUnlessSomebodyStillHa
   EXPECT_EQ(std::filesystem::file_size(Path("backup")), kSize);
   remove("backup");
   EXPECT_EQ(disk_.truncations, 3);
+  storage::PosixFileSystem().Open(Path("c"), OpenMode::kCreate).value()->Truncate(kSize).IgnoreError();
+  guard_->SetRemovalsUrgent(true);
+  remove("c");
+  EXPECT_EQ(disk_.truncations, 4);
 }
 
 TEST(DiskWaiters, AThreadThatCanRunIsNotBlocked) {
