@@ -17,6 +17,7 @@
 #include "broker/log/shortage.h"
 #include "broker/model/transaction_marker.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/check.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
@@ -351,6 +352,16 @@ class Pass {
 };
 
 }  // namespace
+
+Segment& CompactionGroup::ReplaceIn(LogState* state) const {
+  const auto first = std::ranges::find(state->segments, from(), &Segment::base_offset);
+  SYNOD_CHECK_LE(std::ssize(segments), state->segments.end() - first);
+  const auto end = first + std::ssize(segments);
+  if (end == state->segments.end()) state->index = index;
+  state->segments.erase(first + 1, end);
+  state->gaps = true;
+  return *first = merged;
+}
 
 absl::Status CompactionPlan::Run() { return Pass(this).Run(); }
 

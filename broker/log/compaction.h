@@ -32,6 +32,8 @@ struct CompactionGroup {
   bool changed = false;       // else there is no file: the segment stays as it is
 
   int64_t from() const { return segments.front().base_offset; }
+  // Lists `merged` in place of `segments`, and returns it there.
+  Segment& ReplaceIn(LogState* state) const;
 };
 
 struct CompactionPlan {

@@ -8,6 +8,7 @@
 #include "broker/log/client_batch.h"
 #include "broker/log/invariant.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
@@ -15,6 +16,8 @@ namespace {
 
 // Positions in a segment are kept in 32 bits.
 constexpr int64_t kMaxSegmentBytes = INT32_MAX;
+// Smaller segments hold so few batches that their rolls drift apart by themselves.
+constexpr int64_t kStaggeredSegmentBytes = 1 << 20;
 
 // Of the last batch only the header is needed.
 bool AreAllMarkers(std::string_view batches) {
@@ -31,6 +34,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
     : own_files_(std::move(own)),
       settings_(settings),
       directory_(files, std::move(path), recovered),
+      name_hash_(Crc32c(directory_.path().substr(directory_.path().rfind('/') + 1))),
       purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
       rewind_(&directory_, recovered.rewind_state),
       segments_(&directory_, &settings_, std::move(recovered.state)),
@@ -78,19 +82,23 @@ absl::Status DiskLog::WriteAtEnd(std::optional<int64_t> roll_at, std::string_vie
   return status;
 }
 
+// With evenly spread keys all partitions would roll at the same moment, for ever. So the first segment gets 50 to 100 %
+// of its size. The replicas of a partition agree, because a producer waits for the slowest of them anyway.
+int64_t DiskLog::MaxSegmentBytes() const {
+  const int64_t bytes = std::min(settings_.segment_bytes, kMaxSegmentBytes);
+  if (segments_.active().base_offset > 0 || bytes < kStaggeredSegmentBytes) return bytes;
+  return bytes - (bytes / 2 * name_hash_ >> 32);
+}
+
 bool DiskLog::MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_ms) const {
   if (segments_.empty()) return true;
   const Segment& last = segments_.active();
-  if (pending > 0) {
-    return static_cast<int64_t>(last.bytes + pending + batch.size_bytes()) >
-               std::min(settings_.segment_bytes, kMaxSegmentBytes) ||
-           batch.last_offset() - last.base_offset > INT32_MAX;
-  }
+  const bool full = static_cast<int64_t>(last.bytes + pending + batch.size_bytes()) > MaxSegmentBytes() ||
+                    batch.last_offset() - last.base_offset > INT32_MAX;
+  if (full || pending > 0) return full;
   // A compacted topic must not keep data from compaction for longer than it says.
-  const int64_t age_max = settings_.SegmentAgeMax(directory_.path(), last.base_offset);
-  return segments_.active_sealed() || now_ms - last.created_ms >= age_max ||
-         batch.last_offset() - last.base_offset > INT32_MAX ||
-         static_cast<int64_t>(last.bytes + batch.size_bytes()) > std::min(settings_.segment_bytes, kMaxSegmentBytes);
+  return segments_.active_sealed() ||
+         now_ms - last.created_ms >= settings_.SegmentAgeMax(directory_.path(), last.base_offset);
 }
 
 absl::StatusOr<Appended> DiskLog::AppendAsLeader(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms) {

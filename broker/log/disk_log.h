@@ -121,6 +121,7 @@ class DiskLog final : public PartitionLog {
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override {
     return compactor_.Begin(LastStableOffset(high_watermark), now_ms);
   }
+  bool PollCompaction() override { return compactor_.Poll(); }
   void KeepTombstonesFrom(int64_t offset) override { compactor_.KeepTombstonesFrom(offset); }
   int64_t purged_offset() const override { return purged_.value(); }
   absl::Status SetPurgedOffset(int64_t offset) override { return purged_.Store(offset); }
@@ -138,6 +139,8 @@ class DiskLog final : public PartitionLog {
   absl::StatusOr<Appended> StampAndAppend(const OwnedBytes& batch, LeaderEpoch epoch, int64_t now_ms);
   // Call before `batch` is written.
   absl::Status PreventDowngradeFor(const BatchHeader& batch) const;
+  // Of the active segment.
+  int64_t MaxSegmentBytes() const;
   // Whether a batch must begin a new segment, with `pending` bytes about to be written to the last one.
   bool MustRoll(const BatchHeader& batch, uint64_t pending, int64_t now_ms) const;
   // Writes batches behind the last one; with `roll_at` into a new segment with that base offset. Added must follow for
@@ -150,6 +153,7 @@ class DiskLog final : public PartitionLog {
   const std::unique_ptr<LogFiles> own_files_;
   TopicSettings settings_;
   PartitionDirectory directory_;
+  const uint32_t name_hash_;
   PurgedOffset purged_;
   RewindStateFile rewind_;
   SegmentList segments_;

@@ -72,7 +72,8 @@ void GroupCommit::SyncAlone(PartitionLog* log, Callbacks done) {
 
 // After the other partitions of the same request.
 void GroupCommit::CommitSoon() {
-  if (waiting_.empty() || !frame_.empty() || std::exchange(commit_posted_, true)) return;
+  const bool has_work = !waiting_.empty() || (sharing_ && wal_->wants_release());
+  if (!has_work || !frame_.empty() || std::exchange(commit_posted_, true)) return;
   loop_->Post(scope_.Bind([this] {
     commit_posted_ = false;
     Commit();
@@ -80,7 +81,8 @@ void GroupCommit::CommitSoon() {
 }
 
 void GroupCommit::Commit() {
-  bool added = false;
+  bool added = !failed_ && sharing_ && wal_->AddRelease();
+  if (added) frame_.push_back({nullptr, {}, {}});
   for (; !failed_ && !waiting_.empty(); waiting_.pop_front()) {
     PartitionLog* const log = waiting_.front();
     const uint64_t bytes = log->shareable_bytes().value_or(0);

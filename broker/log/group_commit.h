@@ -52,7 +52,7 @@ class GroupCommit {
  private:
   using Callbacks = std::vector<absl::AnyInvocable<void()>>;
   struct Member {
-    PartitionLog* log;  // null: forgotten
+    PartitionLog* log;  // null: forgotten, or a release
     Callbacks done;
     PartitionLog::SyncPoint point;
   };

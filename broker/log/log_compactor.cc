@@ -2,13 +2,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
-#include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "broker/log/recovery.h"
-#include "broker/log/shortage.h"
-#include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -37,7 +33,7 @@ size_t LogCompactor::CountCompactable(int64_t stable_offset, int64_t now_ms) {
 }
 
 std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t stable_offset, int64_t now_ms) {
-  if (!settings_.compact || now_ms < retry_after_ms_) return std::nullopt;
+  if (Poll() || !settings_.compact || now_ms < retry_after_ms_) return std::nullopt;
   const size_t n = CountCompactable(stable_offset, now_ms);
   const int64_t keep_tombstones_from = std::min(keep_tombstones_from_, segments_.state().cleaned_offset);
   const bool expired = (tombstones_expire_ms_ >= 0 && tombstones_expire_ms_ <= now_ms) ||
@@ -78,31 +74,36 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t stable_offse
   plan->last_markers = segments_.state().transactions.LastMarkerOffsets();
   plan->purged_offset = purged_.value();
   return PartitionLog::Compaction{[plan] { return plan->Run(); },
-                                  [this, plan](const absl::Status& status) { return Finish(*plan, status); }};
+                                  [this, plan](const absl::Status& status) { return Finish(plan, status); }};
 }
 
-absl::Status LogCompactor::Finish(const CompactionPlan& plan, const absl::Status& ran) {
-  if (plan.directory_sync_failed) return ran;
-  absl::Status status = ran.ok() ? CheckCanInstall() : ran;
-  if (status.ok() && plan.removed_markers && plan.purged_offset != purged_.value())
-    status = absl::AbortedError("the purged offset changed during the pass");
-  if (status.ok()) {
-    if (std::ranges::any_of(plan.groups, &CompactionGroup::changed))
-      status = directory_.files()->ReleaseFromWal(directory_.path());
-    if (status.ok()) status = RaisePurgedOffset(plan);
-    if (status.ok()) status = RaiseCompactedOffset(plan);
-    if (!status.ok() && !IsShortage(status)) return status;
-  }
-  if (status.ok()) return AsFatal(Install(plan));
-  // The log is unchanged. A later pass may succeed once there is space or the replica is repaired.
-  for (const CompactionGroup& group : plan.groups) {
-    directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)).IgnoreError();
-  }
-  const int64_t pause_minutes = absl::IsDataLoss(status) ? 60 : 1;
-  SLOG_WARN_LIMITED("{}: compaction failed; retrying in {} min: {}", directory_.path(), pause_minutes,
-                    std::string(status.message()));
-  retry_after_ms_ = plan.now_ms + pause_minutes * 60'000;
+absl::Status LogCompactor::Finish(std::shared_ptr<const CompactionPlan> plan, const absl::Status& ran) {
+  if (plan->directory_sync_failed) return ran;
+  install_ = std::make_unique<CompactionInstall>(
+      CompactionInstall::Parts{directory_, segments_, syncer_, purged_, rewind_}, std::move(plan));
+  if (const absl::Status status = ran.ok() ? CheckCanInstall() : ran; !status.ok()) install_->Abandon(status);
+  syncer_.SetStagedChange(install_.get());
   return absl::OkStatus();
+}
+
+bool LogCompactor::Poll() {
+  if (install_ == nullptr) return false;
+  install_->RequestRelease();
+  if (!install_->outcome().has_value()) return true;
+  const CompactionPlan& plan = install_->plan();
+  if (const absl::Status& status = *install_->outcome(); status.ok()) {
+    last_held_tombstone_ = plan.last_held_tombstone;
+    tombstones_expire_ms_ = plan.tombstones_expire_ms;
+  } else {
+    // The log is unchanged. A later pass may succeed once there is space or the replica is repaired.
+    const int64_t pause_minutes = absl::IsDataLoss(status) ? 60 : 1;
+    SLOG_WARN_LIMITED("{}: compaction failed; retrying in {} min: {}", directory_.path(), pause_minutes,
+                      std::string(status.message()));
+    retry_after_ms_ = plan.now_ms + pause_minutes * 60'000;
+  }
+  syncer_.SetStagedChange(nullptr);
+  install_.reset();
+  return false;
 }
 
 absl::Status LogCompactor::CheckCanInstall() {
@@ -114,75 +115,6 @@ absl::Status LogCompactor::CheckCanInstall() {
     return absl::OkStatus();
   }
   return absl::ResourceExhaustedError("the disk has no room for a checkpoint");
-}
-
-// Stored even if it does not rise: without the file, the next start would assume the cleaned offset.
-absl::Status LogCompactor::RaisePurgedOffset(const CompactionPlan& plan) {
-  int64_t offset = purged_.value();
-  for (const CompactionGroup& group : plan.groups) {
-    if (FindUnchanged(group).has_value()) offset = std::max(offset, group.purged_offset);
-  }
-  return purged_.Store(offset);
-}
-
-// The cleaned offset is not enough: recovery may finish a swap whose checkpoint was never written.
-absl::Status LogCompactor::RaiseCompactedOffset(const CompactionPlan& plan) {
-  RewindState state = rewind_.value();
-  state.compacted_offset = std::max(state.compacted_offset, plan.cleaned_offset);
-  return rewind_.Store(state);
-}
-
-absl::Status LogCompactor::Install(const CompactionPlan& plan) {
-  std::vector<const CompactionGroup*> swapped;
-  int64_t cleaned = plan.cleaned_offset;
-  for (const CompactionGroup& group : plan.groups) {
-    const std::optional<size_t> first = FindUnchanged(group);
-    // Records that were fetched again after a truncation have not been compacted.
-    if (!first && group.to > segments_.state().start_offset) cleaned = std::min(cleaned, group.from());
-    if (!group.changed) continue;
-    if (!first) {
-      SYNOD_RETURN_IF_ERROR(directory_.file_system()->Remove(PathOf(group, kCleanedSuffix)));
-      continue;
-    }
-    SYNOD_RETURN_IF_ERROR(directory_.file_system()->Rename(PathOf(group, kCleanedSuffix), PathOf(group, kSwapSuffix)));
-    segments_.ReplaceWithCompacted(*first, group);
-    swapped.push_back(&group);
-  }
-  last_held_tombstone_ = plan.last_held_tombstone;
-  segments_.RaiseCleanedOffset(cleaned);
-  tombstones_expire_ms_ = plan.tombstones_expire_ms;
-  syncer_.OnChanged();
-  if (swapped.empty() && !segments_.state().transactions.used()) return absl::OkStatus();
-  // The checkpoint must have the new sizes before the .swap names, which tell recovery about the swap, are renamed.
-  SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
-  SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint());
-  for (const CompactionGroup* group : swapped) {
-    SYNOD_RETURN_IF_ERROR(
-        directory_.file_system()->Rename(PathOf(*group, kSwapSuffix), directory_.PathOf(group->merged.LogName())));
-    const absl::Status indexed = WriteFile(directory_.file_system(), directory_.PathOf(group->merged.IndexName()),
-                                           group->index.Encode(group->merged.bytes));
-    if (!IsShortage(indexed)) SYNOD_RETURN_IF_ERROR(indexed);
-  }
-  return absl::OkStatus();
-}
-
-std::optional<size_t> LogCompactor::FindUnchanged(const CompactionGroup& group) const {
-  const std::vector<Segment>& all = segments_.state().segments;
-  const auto found = std::find_if(all.begin(), all.end(), [&group](const Segment& segment) {
-    return segment.file_id == group.segments[0].file_id;
-  });
-  const auto first = static_cast<size_t>(found - all.begin());
-  const size_t end = first + group.segments.size();
-  const bool unchanged =
-      end <= all.size() && segments_.EndOf(end - 1) == group.to &&
-      (end < all.size() || (group.keeps_last_batch && syncer_.checkpoint_offset() == group.to)) &&
-      std::equal(group.segments.begin(), group.segments.end(), found,
-                 [](const Segment& a, const Segment& b) { return a.file_id == b.file_id && a.bytes == b.bytes; });
-  return unchanged ? std::optional(first) : std::nullopt;
-}
-
-std::string LogCompactor::PathOf(const CompactionGroup& group, std::string_view suffix) const {
-  return absl::StrCat(directory_.PathOf(CleanedName(group.from(), group.to)), Sv(suffix));
 }
 
 }  // namespace synod::broker::log

@@ -1,15 +1,15 @@
-// Decides when and what to compact in one partition's log, and installs the result. compaction.h does the rewriting.
+// Decides when and what to compact in one partition's log. compaction.h does the rewriting, and
+// compaction_install.h installs the result.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
-#include <string>
-#include <string_view>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "broker/log/compaction.h"
+#include "broker/log/compaction_install.h"
 #include "broker/log/log_retention.h"
 #include "broker/log/log_syncer.h"
 #include "broker/log/partition_directory.h"
@@ -20,12 +20,7 @@
 
 namespace synod::broker::log {
 
-// Loop thread only. Invariants:
-// - Only synced and undamaged segments below the last stable offset are compacted.
-// - A result replaces its source segments only if they have not changed since it was planned.
-// - The purged offset on the disk covers a tombstone or marker before it is removed.
-// - The compacted offset on the disk covers a record before another is removed in its favour.
-// - An abort marker is removed only when the checkpoint on the disk no longer lists its transaction.
+// Loop thread only. Only synced and undamaged segments below the last stable offset are compacted.
 class LogCompactor {
  public:
   // All must outlive it.
@@ -40,22 +35,17 @@ class LogCompactor {
         rewind_(*rewind) {}
   LogCompactor(const LogCompactor&) = delete;
 
-  // See PartitionLog::BeginCompaction.
+  // See PartitionLog::BeginCompaction and PollCompaction.
   std::optional<PartitionLog::Compaction> Begin(int64_t stable_offset, int64_t now_ms);
+  bool Poll();
   void KeepTombstonesFrom(int64_t offset) { keep_tombstones_from_ = offset; }
 
  private:
   // How many segments, from the first one, may be compacted.
   size_t CountCompactable(int64_t stable_offset, int64_t now_ms);
-  absl::Status Finish(const CompactionPlan& plan, const absl::Status& ran);
-  // Checks that there are space and descriptors for Install, which cannot stop halfway.
+  absl::Status Finish(std::shared_ptr<const CompactionPlan> plan, const absl::Status& ran);
+  // Checks that there are space and descriptors for the checkpoint.
   absl::Status CheckCanInstall();
-  absl::Status Install(const CompactionPlan& plan);
-  absl::Status RaisePurgedOffset(const CompactionPlan& plan);
-  absl::Status RaiseCompactedOffset(const CompactionPlan& plan);
-  // The index of the group's first segment; nullopt if its segments have changed since the pass was planned.
-  std::optional<size_t> FindUnchanged(const CompactionGroup& group) const;
-  std::string PathOf(const CompactionGroup& group, std::string_view suffix) const;
 
   const PartitionDirectory& directory_;
   const TopicSettings& settings_;
@@ -64,6 +54,7 @@ class LogCompactor {
   LogRetention& retention_;
   PurgedOffset& purged_;
   RewindStateFile& rewind_;
+  std::unique_ptr<CompactionInstall> install_;  // from Finish until Poll sees its outcome
   int64_t keep_tombstones_from_ = INT64_MAX;
   int64_t last_held_tombstone_ = -1;  // a pass is due once this offset may be removed; -1: none
   int64_t retry_after_ms_ = 0;        // set when a pass fails

@@ -53,6 +53,11 @@ void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_inter
   end_offset = batch.next_offset();
 }
 
+void LogState::RaiseCleanedOffset(int64_t offset) {
+  cleaned_offset = std::clamp(offset, cleaned_offset, end_offset);
+  transactions.mutable_aborted()->DropBelow(cleaned_offset);
+}
+
 void LogState::AddDamage(Damage found) {
   const auto behind =
       std::find_if(damage.begin(), damage.end(), [&](const Damage& known) { return known.from >= found.from; });

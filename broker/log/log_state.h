@@ -57,6 +57,10 @@ struct LogState {
   // `batch`, with its offsets, now stands at the end of the last segment. The one way in which a log grows: in appends
   // and in recovery. `bytes` begin with the batch; only a marker needs them.
   void Add(const BatchHeader& batch, int64_t now_ms, int64_t index_interval_bytes, std::string_view bytes = {});
+  // No aborted batch is left below the cleaned offset.
+  void RaiseCleanedOffset(int64_t offset);
+  // Compaction may have replaced the last segment. A power failure can undo that until the directory is synced.
+  bool last_is_compacted() const { return gaps && !segments.empty() && cleaned_offset > segments.back().base_offset; }
   // Unless the damage there is known.
   void AddDamage(Damage found);
   // Index in `segments` of the one whose range holds `offset`: the last that begins at it or before; -1: none.

@@ -132,7 +132,7 @@ bool LogSyncer::GapAwaitsCheckpoint() const {
 }
 
 bool LogSyncer::CheckpointIsDue() const {
-  return bytes_since_checkpoint_ >= kCheckpointBytes || GapAwaitsCheckpoint() ||
+  return bytes_since_checkpoint_ >= kCheckpointBytes || GapAwaitsCheckpoint() || ChangeIsReady() ||
          (checkpoint_wanted_ && !CheckpointIsCurrent());
 }
 
@@ -156,15 +156,31 @@ absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
 }
 
 absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
+  if (ChangeIsReady()) {
+    const absl::Status staged = WriteNewCheckpoint(Staging::kChange, work);
+    if (!IsShortage(staged) && !absl::IsAborted(staged) && !IsBrokenInvariant(staged)) return staged;
+    change_->Abandon(staged);
+  }
+  return WriteNewCheckpoint(Staging::kNothing, work);
+}
+
+absl::Status LogSyncer::WriteNewCheckpoint(Staging staging, PartitionLog::SyncWork* work) {
   const WriteBehind write_behind(directory_->files()->guard());
   SYNOD_RETURN_IF_ERROR(segments_->LoadActiveIndex());
-  SYNOD_ASSIGN_OR_RETURN(unused_blocks_, StoreAbortedBlocks(directory_->file_system(), directory_->path(),
-                                                            segments_->state(), &work->paths));
+  std::optional<LogState> changed;
+  if (staging == Staging::kChange) {
+    SYNOD_ASSIGN_OR_RETURN(changed, change_->Stage(&work->paths));
+    OnChanged();
+  }
+  const LogState& state = changed.has_value() ? *changed : segments_->state();
+  SYNOD_ASSIGN_OR_RETURN(unused_blocks_,
+                         StoreAbortedBlocks(directory_->file_system(), directory_->path(), state, &work->paths));
   std::string path = directory_->PathOf(kCheckpointName) + ".new";
-  SYNOD_RETURN_IF_ERROR(WriteFile(directory_->file_system(), path, segments_->state().Encode()));
+  SYNOD_RETURN_IF_ERROR(WriteFile(directory_->file_system(), path, state.Encode()));
   work->paths.push_back(std::move(path));
   work->checkpoint = checkpoint_pending_ = true;
-  pending_ = CheckpointOf(segments_->state());
+  pending_ = CheckpointOf(state);
+  staging_ = staging;
   checkpoint_wanted_ = checkpoint_required_ = false;
   bytes_since_checkpoint_ = 0;
   return absl::OkStatus();
@@ -200,18 +216,35 @@ absl::Status LogSyncer::FinishSync(const PartitionLog::SyncWork& work) {
     synced_start_ = std::max(synced_start_, syncing_start_);
   }
   if (!checkpoint) return absl::OkStatus();
+  if (staging_ != Staging::kNothing) return ApplyStagedChange();
   const WriteBehind write_behind(directory_->files()->guard());
-  // If a crash loses the rename, the previous checkpoint is still valid.
+  absl::Status renamed = RenameCheckpoint();
+  if (!IsShortage(renamed)) return renamed;
+  checkpoint_wanted_ = true;
+  return absl::OkStatus();
+}
+
+// If a crash loses the rename, the previous checkpoint is still valid.
+absl::Status LogSyncer::RenameCheckpoint() {
   const std::string path = directory_->PathOf(kCheckpointName);
-  const absl::Status renamed = directory_->file_system()->Rename(path + ".new", path);
-  if (IsShortage(renamed)) {
-    checkpoint_wanted_ = true;
-    return absl::OkStatus();
-  }
-  SYNOD_RETURN_IF_ERROR(renamed);
+  SYNOD_RETURN_IF_ERROR(directory_->file_system()->Rename(path + ".new", path));
   SetCheckpoint(pending_);
   directory_->MarkNamesUnsynced();
   return absl::OkStatus();
+}
+
+absl::Status LogSyncer::ApplyStagedChange() {
+  if (staging_ == Staging::kChange) {
+    SYNOD_ASSIGN_OR_RETURN(const bool applied, change_->Apply([this] { return RenameCheckpoint(); }));
+    if (applied && segments_->state().last_is_compacted()) synced_.segment = -1;
+    if (applied) return absl::OkStatus();
+  }
+  RequireCheckpoint();
+  if (!GapAwaitsCheckpoint()) return absl::OkStatus();
+  // Only the unusable checkpoint.new confirms the gap, and the next one would overwrite it after the acknowledgement.
+  absl::Status status = SyncNow();
+  if (status.ok()) status = WriteCheckpoint();
+  return IsShortage(status) ? absl::OkStatus() : status;
 }
 
 absl::Status LogSyncer::SyncNow() {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/log/log_state.h"
@@ -16,6 +17,21 @@
 #include "broker/log/segment_list.h"
 
 namespace synod::broker::log {
+
+// A change of the files that must take effect together with a checkpoint. Until then the log does not show it, so
+// nobody waits for the checkpoint's sync.
+class StagedChange {
+ public:
+  virtual ~StagedChange() = default;
+  // Whether the next checkpoint should include it.
+  virtual bool Ready() const = 0;
+  // The state after the change. Adds the files that must be synced before Apply.
+  virtual absl::StatusOr<LogState> Stage(std::vector<std::string>* unsynced) = 0;
+  // False: the log has changed so that the staged state is wrong, and the checkpoint was not renamed.
+  virtual absl::StatusOr<bool> Apply(absl::FunctionRef<absl::Status()> rename_checkpoint) = 0;
+  // It is never Ready again.
+  virtual void Abandon(const absl::Status& why) = 0;
+};
 
 // Loop thread only. Invariants:
 // - Everything below synced_offset() is on the disk, in the segments or in the write-ahead log. A checkpoint covers
@@ -53,6 +69,11 @@ class LogSyncer {
   void WantCheckpoint() { checkpoint_wanted_ = true; }
   // The same, and no sync is shared until then.
   void RequireCheckpoint() { checkpoint_wanted_ = checkpoint_required_ = true; }
+  // A checkpoint is due whenever `change` is ready. Null: there is none.
+  void SetStagedChange(StagedChange* change) {
+    change_ = change;
+    if (staging_ == Staging::kChange) staging_ = Staging::kWithdrawn;
+  }
   // See PartitionLog.
   bool RequireDurableDirectory() { return !(directory_required_ = !directory_durable_); }
   // Frees the active index if the checkpoint holds a current copy.
@@ -82,6 +103,10 @@ class LogSyncer {
     int64_t start_offset = 0;
   };
 
+  // What the pending checkpoint has besides the log's state.
+  enum class Staging : uint8_t { kNothing, kChange, kWithdrawn };
+
+  bool ChangeIsReady() const { return change_ != nullptr && change_->Ready(); }
   Checkpoint CheckpointOf(const LogState& state) const;
   void SetCheckpoint(const Checkpoint& checkpoint);
   bool CheckpointIsCurrent() const { return checkpoint_.version == version_; }
@@ -96,6 +121,9 @@ class LogSyncer {
   }
   void OnFlushed(const PartitionLog::SyncPoint& point);
   absl::Status BeginCheckpoint(PartitionLog::SyncWork* work);
+  absl::Status WriteNewCheckpoint(Staging staging, PartitionLog::SyncWork* work);
+  absl::Status RenameCheckpoint();
+  absl::Status ApplyStagedChange();
   void CollectFiles(PartitionLog::SyncWork* work) const;
   absl::Status CollectNames(PartitionLog::SyncWork* work) const;
 
@@ -108,6 +136,8 @@ class LogSyncer {
   Checkpoint checkpoint_;                   // on the disk
   Checkpoint pending_;                      // in checkpoint.new, while checkpoint_pending_
   std::vector<std::string> unused_blocks_;  // files of the aborted index that the newest checkpoint does not name
+  StagedChange* change_ = nullptr;
+  Staging staging_ = Staging::kNothing;
   int64_t synced_start_ = 0;
   int64_t syncing_start_ = 0;  // the sync in flight makes it durable
   bool checkpoint_pending_ = false;

@@ -13,7 +13,8 @@ PartitionDirectory::PartitionDirectory(LogFiles* files, std::string path, const 
     : files_(files),
       path_(std::move(path)),
       index_file_id_(files->NewId()),
-      names_unsynced_(recovered.checkpoint_offset < 0 || recovered.checkpoint_offset != recovered.state.end_offset),
+      names_unsynced_(recovered.checkpoint_offset < 0 || recovered.checkpoint_offset != recovered.state.end_offset ||
+                      recovered.state.last_is_compacted()),
       directory_unsynced_(recovered.checkpoint_offset < 0) {}
 
 std::string PartitionDirectory::PathOf(std::string_view name) const { return absl::StrCat(path_, "/", Sv(name)); }

@@ -256,6 +256,9 @@ class PartitionLog {
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
   };
   virtual std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) = 0;
+  // After `finish`: whether the result still waits to be installed, which a sync does. Sync and ask again until it does
+  // not.
+  virtual bool PollCompaction() = 0;
   // Compaction removes no tombstone or marker at or above `offset` from now on: a follower has yet to fetch it (B19).
   virtual void KeepTombstonesFrom(int64_t offset) = 0;
   // Below this offset the log may lack expired markers and tombstones, and has none of the values that they deleted.

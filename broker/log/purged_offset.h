@@ -27,6 +27,11 @@ class PurgedOffset {
   int64_t value() const { return offset_; }
   // Durable when it returns. After a shortage the value is unchanged.
   absl::Status Store(int64_t offset);
+  // Compaction has replaced the file, whose name may not be durable yet.
+  void OnReplaced(int64_t offset) {
+    offset_ = offset;
+    stored_ = false;
+  }
 
  private:
   const PartitionDirectory* const directory_;

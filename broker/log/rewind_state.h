@@ -38,6 +38,8 @@ class RewindStateFile {
   const RewindState& value() const { return state_; }
   // Durable when it returns. After a shortage the value is unchanged.
   absl::Status Store(const RewindState& state);
+  // Compaction has replaced the file. A power failure can undo that only together with the compaction.
+  void OnReplaced(const RewindState& state) { state_ = state; }
 
  private:
   const PartitionDirectory* const directory_;

@@ -287,21 +287,13 @@ void SegmentList::DeleteFirst(size_t count) {
   if (empty()) state_.index.Clear();
 }
 
-void SegmentList::ReplaceWithCompacted(size_t first, const CompactionGroup& group) {
-  const size_t end = first + group.segments.size();
-  SYNOD_CHECK_LE(end, size());
-  SYNOD_CHECK_EQ(state_.segments[first].base_offset, group.merged.base_offset);
-  if (end == size()) {
-    state_.index = group.index;
+void SegmentList::ReplaceWithCompacted(const CompactionGroup& group) {
+  if (group.segments.back().base_offset == active().base_offset) {
     index_unloaded_ = false;
     trusted_from_ = state_.end_offset;
   }
   for (const Segment& segment : group.segments) directory_->DeleteSegment(segment);
-  state_.segments[first] = group.merged;
-  state_.segments[first].file_id = directory_->files()->NewId();
-  const auto begin = state_.segments.begin();
-  state_.segments.erase(begin + static_cast<ptrdiff_t>(first + 1), begin + static_cast<ptrdiff_t>(end));
-  state_.gaps = true;
+  group.ReplaceIn(&state_).file_id = directory_->files()->NewId();
   ClearPositions();
 }
 

@@ -102,8 +102,8 @@ class SegmentList {
   // The first `count` segments hold no visible record (invariant.h). DeleteFirst requires it.
   absl::Status VerifyDeletable(size_t count) const;
   void DeleteFirst(size_t count);
-  // Deletes the segments of `group`, which start at index `first`, and lists the compacted segment in their place.
-  void ReplaceWithCompacted(size_t first, const CompactionGroup& group);
+  // Deletes the segments of `group`, and lists the compacted segment in their place.
+  void ReplaceWithCompacted(const CompactionGroup& group);
 
   // ---- other parts of the state ----
   void BeginEpoch(LeaderEpoch epoch) { state_.epochs.Begin(epoch, state_.end_offset); }
@@ -119,11 +119,7 @@ class SegmentList {
     state_.transactions.Expire(now_ms, settings_->producer_id_expiration_ms, state_.producers);
   }
   void SettleMarkers(int64_t high_watermark) { state_.transactions.Settle(high_watermark); }
-  // No aborted batch is left below the cleaned offset.
-  void RaiseCleanedOffset(int64_t offset) {
-    state_.cleaned_offset = std::clamp(offset, state_.cleaned_offset, state_.end_offset);
-    state_.transactions.mutable_aborted()->DropBelow(state_.cleaned_offset);
-  }
+  void RaiseCleanedOffset(int64_t offset) { state_.RaiseCleanedOffset(offset); }
   void SetUntimedWriteTime(size_t i, int64_t time_ms) { state_.segments[i].untimed_write_ms = time_ms; }
 
  private:

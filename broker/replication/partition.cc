@@ -356,15 +356,13 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
   }
   auto compaction = log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
   compacting_ = compaction.has_value();
-  if (!compacting_) return compaction;
-  // The caller takes every error for one of the disk.
-  compaction->finish = [this, finish = std::move(compaction->finish)](absl::Status ran) mutable {
-    absl::Status status = Intact() ? finish(std::move(ran)) : absl::OkStatus();
-    if (!log::IsBrokenInvariant(status)) return status;
-    Break(std::move(status));
-    return absl::OkStatus();
-  };
   return compaction;
+}
+
+bool Partition::PollCompaction() {
+  compacting_ = !retired_ && directory_->is_open() && Intact() && log_->PollCompaction();
+  if (compacting_ && directory_->responsive()) Sync([this] { OnSynced(); });
+  return compacting_;
 }
 
 // ---- who waits ----

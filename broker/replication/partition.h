@@ -216,7 +216,8 @@ class Partition {
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
   std::optional<log::PartitionLog::Compaction> BeginCompaction(bool followers_recopy);
-  void OnCompacted() { compacting_ = false; }
+  // Once the pass has run: true while its result waits to be installed. Call it until it is false.
+  bool PollCompaction();
   void Watch(PartitionObserver* observer);
   void Unwatch(PartitionObserver* observer);
 

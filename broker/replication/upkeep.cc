@@ -2,12 +2,19 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "broker/cluster/features.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::replication {
+namespace {
+
+constexpr absl::Duration kInstallPoll = absl::Milliseconds(10);
+constexpr absl::Duration kCompactionPauseMax = absl::Seconds(1);
+
+}  // namespace
 
 void Upkeep::Start() {
   Every(absl::Seconds(1), &Upkeep::CheckDisk);
@@ -30,6 +37,7 @@ void Upkeep::CheckInSync() {
 
 void Upkeep::Stop() {
   scope_.Cancel();
+  retention_.Stop();
   const LogDirectory& directory = *parts_.directory;
   const HighWatermarks marks = CollectHighWatermarks();
   if (directory.responsive() && !writing_ && marks != written_)
@@ -60,9 +68,10 @@ void Upkeep::CheckpointHighWatermarks() {
                            }));
 }
 
-void Upkeep::Retain() {
-  parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Retain(); });
-  Compact();
+void Upkeep::RetainWithin(absl::Duration span) {
+  std::vector<std::shared_ptr<Partition>> replicas;
+  parts_.for_each([&replicas](const std::shared_ptr<Partition>& partition) { replicas.push_back(partition); });
+  retention_.Check(replicas, span);
 }
 
 void Upkeep::CheckDisk() {
@@ -71,7 +80,7 @@ void Upkeep::CheckDisk() {
   parts_.directory->log_files()->Poll();
   if (parts_.directory->log_files()->space()->full()) {
     // Whoever lowers retention to free the disk does not wait for the next regular check.
-    parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Retain(); });
+    RetainWithin(absl::ZeroDuration());
   } else if (was_full) {
     // Writes the checkpoints that did not fit.
     parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Sync(nullptr); });
@@ -81,15 +90,20 @@ void Upkeep::CheckDisk() {
 }
 
 void Upkeep::Compact() {
-  if (running_.has_value() || !parts_.directory->responsive()) return;
+  if (running_.has_value() || pausing_ || !parts_.directory->responsive()) return;
   const bool followers_recopy = cluster::IsInForce(*parts_.image, cluster::kPurgedOffsetFeature);
   std::optional<log::PartitionLog::Compaction> compaction;
-  parts_.for_each([&](const std::shared_ptr<Partition>& partition) {
-    if (compaction.has_value()) return;
-    compaction = partition->BeginCompaction(followers_recopy);
-    if (compaction.has_value()) running_ = Running{partition, std::move(compaction->finish)};
-  });
+  // In rotation, so that a busy partition does not keep the others waiting.
+  for (const bool after_last : {true, false}) {
+    parts_.for_each([&](const std::shared_ptr<Partition>& partition) {
+      if (compaction.has_value() || (last_compacted_ < partition->name()) != after_last) return;
+      compaction = partition->BeginCompaction(followers_recopy);
+      if (compaction.has_value())
+        running_ = Running{partition, std::move(compaction->finish), parts_.clock->Monotonic()};
+    });
+  }
   if (!compaction.has_value()) return;
+  last_compacted_ = running_->partition->name();
   parts_.directory->volume().worker->Post(
       [this, loop = parts_.loop, run = std::move(compaction->run), token = scope_.token()]() mutable {
         loop->Post([this, status = run(), token = std::move(token)]() mutable {
@@ -99,13 +113,24 @@ void Upkeep::Compact() {
 }
 
 void Upkeep::Compacted(absl::Status status) {
-  Running ran = *std::exchange(running_, std::nullopt);
-  ran.partition->OnCompacted();
-  if (!ran.partition->retired() && parts_.directory->is_open()) {
-    status = ran.finish(std::move(status));
-    if (!status.ok()) return parts_.directory->Fail(status);
+  if (!running_->partition->retired() && !running_->partition->broken() && parts_.directory->is_open()) {
+    status = running_->finish(std::move(status));
+    if (!status.ok()) parts_.directory->Fail(status);
   }
-  Compact();
+  AwaitInstall();
+}
+
+void Upkeep::AwaitInstall() {
+  if (running_->partition->PollCompaction())
+    return parts_.loop->PostAfter(kInstallPoll, scope_.Bind([this] { AwaitInstall(); }));
+  // Producers catch up between two passes.
+  const absl::Duration pause = std::min(parts_.clock->Monotonic() - running_->began, kCompactionPauseMax);
+  running_.reset();
+  pausing_ = true;
+  parts_.loop->PostAfter(pause, scope_.Bind([this] {
+    pausing_ = false;
+    Compact();
+  }));
 }
 
 }  // namespace synod::broker::replication

@@ -15,6 +15,7 @@
 #include "broker/model/options.h"
 #include "broker/replication/high_watermarks.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/retention_schedule.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
@@ -47,11 +48,13 @@ class Upkeep {
   HighWatermarks CollectHighWatermarks() const;
   void CheckpointHighWatermarks();
   void CheckInSync();
-  void Retain();
+  void Retain() { RetainWithin(parts_.options->retention_check_interval); }
+  void RetainWithin(absl::Duration span);
   void CheckDisk();
   // Begins the compaction that comes next, if none runs.
   void Compact();
   void Compacted(absl::Status status);
+  void AwaitInstall();
 
   const Parts parts_;
   HighWatermarks written_;
@@ -60,8 +63,12 @@ class Upkeep {
   struct Running {
     std::shared_ptr<Partition> partition;
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
+    absl::Duration began;
   };
   std::optional<Running> running_;
+  bool pausing_ = false;  // after a pass
+  TopicPartition last_compacted_;
+  RetentionSchedule retention_{parts_.clock, parts_.loop, [this] { Compact(); }};
   TaskScope scope_;
 };
 

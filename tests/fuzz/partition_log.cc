@@ -165,6 +165,7 @@ class Partition {
     const absl::Status run = compaction->run();
     SYNOD_CHECK(run.ok() || rotten_ > 0) << run.ToString();
     SYNOD_CHECK(compaction->finish(run).ok());
+    while (log_->PollCompaction()) Sync();
   }
 
   void RotDisk(uint8_t number) {

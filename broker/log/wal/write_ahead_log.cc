@@ -55,7 +55,27 @@ bool WriteAheadLog::Add(const std::string& replica, WalEntry entry, storage::Fil
   char* const batches = std::ranges::copy(head_.bytes(), frame_.get() + frame_bytes_).out;
   if (segment->ReadFromMemory(entry.position, batch_bytes, batches).value_or(0) != batch_bytes) return false;
   frame_bytes_ += head_.size() + batch_bytes;
-  replicas_[replica] = {ring_.current(), entry.segment, entry.topic_id};
+  Replica& known = replicas_[replica];
+  known = {.file = ring_.current(),
+           .segment = entry.segment,
+           .topic_id = entry.topic_id,
+           .replayed_segment = std::min(known.replayed_segment, entry.segment)};
+  const bool released = !superseded_.empty() && superseded_.front().first == replica;
+  if (released || known.replayed_segment != entry.segment) superseded_.emplace_back(replica, entry.segment);
+  return true;
+}
+
+bool WriteAheadLog::AddRelease() {
+  if (!wants_release()) return false;
+  SYNOD_CHECK_EQ(frame_bytes_, 0U);
+  HasRoom(0);  // a release may exceed the room
+  const auto found = replicas_.find(std::exchange(to_release_, {}));
+  if (found == replicas_.end() || found->second.deleted || NeedsFlush(found->second)) return false;
+  head_.Clear();
+  WalEntry{.replica = ReplicaNameOf(found->first)}.EncodeHead(0, &head_);
+  std::ranges::copy(head_.bytes(), frame_.get());
+  frame_bytes_ = head_.size();
+  superseded_.emplace_back(found->first, INT64_MAX);
   return true;
 }
 
@@ -63,6 +83,9 @@ void WriteAheadLog::Commit(absl::AnyInvocable<void(bool)> done) {
   committing_ = true;
   auto finish = scope_.Bind([this, done = std::move(done)](const absl::Status& status) mutable {
     committing_ = false;
+    for (const auto& [replica, segment] : std::exchange(superseded_, {})) {
+      if (status.ok() && replicas_.contains(replica)) replicas_.at(replica).replayed_segment = segment;
+    }
     status.ok() || IsShortage(status) ? done(status.ok()) : parts_.on_fatal(status);
   });
   const bool empty = frame_bytes_ == 0;
@@ -178,6 +201,16 @@ void WriteAheadLog::FlushNextKept() {
     then();
   });
   parts_.runner->Run(deleted ? SegmentSync(found->first) : absl::OkStatus, std::move(finish));
+}
+
+bool WriteAheadLog::MayReplayBelow(const std::string& replica, int64_t offset) const {
+  const auto found = replicas_.find(replica);
+  return found != replicas_.end() && found->second.file >= ring_.first() && found->second.replayed_segment < offset;
+}
+
+void WriteAheadLog::ReleaseSoon(const std::string& replica) {
+  to_release_ = replica;
+  parts_.on_progress();
 }
 
 absl::Status WriteAheadLog::Release(const std::string& replica) {

@@ -38,6 +38,9 @@ class WriteAheadLog {
   // Sets the entry's name, and reads its batches from `segment`. False: they are not in memory.
   // REQUIRES: all before them is durable.
   bool Add(const std::string& replica, WalEntry entry, storage::File* segment, uint64_t batch_bytes);
+  // Begins the frame with the release that ReleaseSoon asked for. False: there is none.
+  bool AddRelease();
+  bool wants_release() const { return !to_release_.empty(); }
   // Writes and syncs what was added. `done` runs on the loop, never inside this call or after a failure; with false if
   // the disk had no space.
   void Commit(absl::AnyInvocable<void(bool)> done);
@@ -53,6 +56,11 @@ class WriteAheadLog {
   // Syncs the segment of its entries, if it has any, and voids them durably. Call it before bytes of its segments
   // change, its directory is renamed, or another takes the name. After a shortage it can be repeated.
   absl::Status Release(const std::string& replica);
+  // Whether a replay could write to a segment of the replica whose base offset is below `offset`.
+  bool MayReplayBelow(const std::string& replica, int64_t offset) const;
+  // Voids the replica's entries with the next frame, if their segment is synced and no other replica is named before
+  // then. Repeat it while MayReplayBelow.
+  void ReleaseSoon(const std::string& replica);
 
   // Not OK: a sync in the directory has failed, so no later one proves anything.
   absl::Status status() const;
@@ -70,6 +78,8 @@ class WriteAheadLog {
     TopicId topic_id;
     bool deleted = false;
     bool flushing = false;  // by FlushNextKept
+    // The lowest segment that a replay could write to; INT64_MAX: none. It takes only that of the last entry.
+    int64_t replayed_segment = INT64_MAX;
   };
   using Sync = std::function<absl::Status()>;  // for any thread
 
@@ -87,6 +97,9 @@ class WriteAheadLog {
   const SyncLatch* const latch_;
   WalRing ring_;
   absl::flat_hash_map<std::string, Replica> replicas_;
+  std::string to_release_;
+  // The replicas whose replayed_segment changes when the frame is durable, with the new values in order.
+  std::vector<std::pair<std::string, int64_t>> superseded_;
   // The disk queue may hold it until the frame is synced. Pages that are never used cost nothing.
   const std::shared_ptr<char[]> frame_{new char[parts_.options.file_bytes]};
   uint64_t frame_bytes_ = 0;

@@ -237,7 +237,7 @@ TEST_F(BatchValidatorTest, UnreadableBatchesOnDiskStopNeitherCompactionNorTimeLo
   h.Sync();
   auto compaction = h.log->BeginCompaction(h.log->end_offset(), kNow);
   ASSERT_TRUE(compaction.has_value());
-  ASSERT_TRUE(compaction->finish(compaction->run()).ok());
+  ASSERT_TRUE(h.Install(*compaction, compaction->run()).ok());
   EXPECT_LT(h.log->size_bytes(), before / 2);
   EXPECT_THAT(h.Ranges(0), ::testing::IsSupersetOf({"0-0", "1-1", "2-2", "3-5", "6-6"}));
   EXPECT_EQ(h.log->damaged_from(), -1);

@@ -51,7 +51,7 @@ class CompactionTest : public ::testing::Test {
     auto compaction =
         harness_->log->BeginCompaction(std::min(high_watermark, harness_->log->end_offset()), harness_->now);
     if (!compaction) return false;
-    const absl::Status done = compaction->finish(compaction->run());
+    const absl::Status done = harness_->Install(*compaction, compaction->run());
     EXPECT_TRUE(done.ok()) << done;
     return true;
   }
@@ -218,7 +218,7 @@ TEST_F(CompactionTest, B19RecordsThatReplacedThoseOfARunningPassAreCompactedByTh
   Put("gone", "v");
   Put("gone", std::nullopt);
   for (int i = 0; i < 200; ++i) Put("other", "v");
-  ASSERT_TRUE(compaction->finish(ran).ok());
+  ASSERT_TRUE(harness_->Install(*compaction, ran).ok());
   ASSERT_TRUE(Compact());
   ASSERT_TRUE(Compact());
   EXPECT_FALSE(Latest().contains("gone"));
@@ -306,7 +306,7 @@ TEST_F(CompactionTest, B12WithoutDescriptorsOrSpaceItChangesNothingAndIsRepeated
   ASSERT_TRUE(compaction.has_value());
   const absl::Status ran = compaction->run();
   harness_->disk.SetMaxOpenFiles(0);
-  ASSERT_TRUE(compaction->finish(ran).ok());
+  ASSERT_TRUE(harness_->Install(*compaction, ran).ok());
   harness_->disk.ClearFaults();
   EXPECT_EQ(harness_->Ranges(0).size(), 100u);
   harness_->now += 60'000;
@@ -362,7 +362,7 @@ TEST_F(CompactionTest, LogThatWasCutMeanwhileKeepsItsFiles) {
   const absl::Status ran = compaction->run();
   ASSERT_TRUE(harness_->log->TruncateTo(50).ok());
   const auto before = Latest();
-  ASSERT_TRUE(compaction->finish(ran).ok());
+  ASSERT_TRUE(harness_->Install(*compaction, ran).ok());
   EXPECT_EQ(Latest()["key1"], before.at("key1"));
   EXPECT_EQ(harness_->log->end_offset(), 50);
   harness_->Crash();
@@ -390,7 +390,7 @@ TEST_F(CompactionTest, D4CrashAtEveryStepLosesNoKey) {
     ASSERT_TRUE(compaction.has_value());
     random.OneIn(3) ? harness_->disk.StopAfterSyncs(random.Below(12))
                     : harness_->disk.StopAfterWrites(random.Below(60));
-    const absl::Status finished = compaction->finish(compaction->run());
+    const absl::Status finished = harness_->Install(*compaction, compaction->run());
     cut_short += finished.ok() ? 0 : 1;
     harness_->log.reset();
     harness_->disk.Crash(&random);

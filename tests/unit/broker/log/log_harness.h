@@ -95,6 +95,13 @@ struct LogHarness {
     absl::Status status = TrySync();
     ASSERT_TRUE(status.ok()) << status;
   }
+  // Finishes a compaction that has run, and makes the result durable.
+  absl::Status Install(PartitionLog::Compaction& compaction, const absl::Status& ran) {
+    absl::Status status = compaction.finish(ran);
+    if (!status.ok() || !log->PollCompaction()) return status;
+    while (status.ok() && log->PollCompaction()) status = TrySync();
+    return status.ok() ? disk.SyncDirectory(path) : status;
+  }
   void Crash(uint64_t seed = 1, sim::CrashKind kind = sim::CrashKind::kLoseAll) {
     log.reset();
     Random random(seed);

@@ -59,7 +59,7 @@ struct TransactionHarness : LogHarness {
     for (int pass = 0; pass < 10; ++pass) {
       auto compaction = log->BeginCompaction(high_watermark, now);
       if (!compaction.has_value()) return absl::OkStatus();
-      if (absl::Status status = compaction->finish(compaction->run()); !status.ok()) return status;
+      if (absl::Status status = Install(*compaction, compaction->run()); !status.ok()) return status;
     }
     ADD_FAILURE() << "compaction does not end";
     return absl::OkStatus();

@@ -48,6 +48,7 @@ class WalHistory {
     PartitionLog& log = *h_.logs[i];
     Expected& model = models_[i];
     const auto offset = std::max(log.start_offset(), log.end_offset() - static_cast<int64_t>(h_.random.Below(3)));
+    if (log.PollCompaction()) h_.commit->Sync(&log, nullptr);
     switch (h_.random.Below(40)) {
       case 0:
       case 1:

@@ -26,7 +26,9 @@ struct WalHarness final : Executor, storage::SyncRunner {
   void PostAfter(absl::Duration, Task task) override { timers.push_back(std::move(task)); }
   void Run(absl::AnyInvocable<absl::Status()> work, absl::AnyInvocable<void(absl::Status)> done) override {
     Post([this, work = std::move(work), done = std::move(done)]() mutable {
+      const uint64_t before = disk.syncs();
       Post([status = work(), done = std::move(done)]() mutable { done(status); });
+      runner_syncs += disk.syncs() - before;
     });
   }
   void RunAnyTask() {
@@ -95,6 +97,7 @@ struct WalHarness final : Executor, storage::SyncRunner {
   WalOptions options{.max_bytes = 256 << 10, .file_bytes = 64 << 10};
   std::vector<Task> tasks;
   std::vector<Task> timers;
+  uint64_t runner_syncs = 0;  // the loop waited for the disk's other syncs
   absl::Status failure;
   std::unique_ptr<LogFiles> files;
   std::unique_ptr<GroupCommit> commit;
