@@ -97,6 +97,11 @@ struct BrokerOptions {
   // transaction.abort.timed.out.transaction.cleanup.interval.ms
   absl::Duration transaction_sweep_interval = absl::Seconds(10);
 
+  // The fetch sessions of consumers.
+  int32_t fetch_session_slots = 1000;                            // max.incremental.fetch.session.cache.slots
+  int32_t fetch_session_partitions = 250'000;                    // synod.max.fetch.session.partitions
+  absl::Duration fetch_session_eviction_age = absl::Minutes(2);  // no key, as in Kafka
+
   // ---- upkeep ----
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
   absl::Duration cleaner_backoff = absl::Seconds(15);          // log.cleaner.backoff.ms

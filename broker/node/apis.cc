@@ -70,8 +70,11 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
   dispatch->SetDiskReads(data_.disk_reads);
   dispatch->Serve<FetchRequest>(
       {4, 18}, [this, throttler](const RequestInfo& info, FetchRequest& request, Respond<FetchResponse> respond) {
-        if (throttler->MeterFetch(info, &request, &respond) && offsets_topic_.Intercept(info, &request, &respond))
-          fetch_.Handle(info, request, std::move(respond));
+        handlers::DeclineUnsupportedSession(info, &request);
+        fetch_.CloseReplacedSession(info, request);
+        if (!throttler->MeterFetch(info, &request, &respond))
+          return fetch_.HandleThrottled(info, request, std::move(respond));
+        if (offsets_topic_.Intercept(info, &request, &respond)) fetch_.Handle(info, request, std::move(respond));
       });
   dispatch->Serve<ListOffsetsRequest>(
       {0, 11}, [this](const RequestInfo& info, ListOffsetsRequest& request, Respond<ListOffsetsResponse> respond) {

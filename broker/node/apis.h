@@ -28,10 +28,13 @@ class Apis {
   // This broker belongs to the cluster from now on.
   void OnRegistered() { producer_ids_.TakeAhead(); }
 
-  size_t fetch_sessions() const { return fetch_.sessions(); }
+  const handlers::Fetch& fetch() const { return fetch_; }
   transaction::Coordinator* transactions() { return transactions_.coordinator(); }
   TransactionCounts transaction_counts() const;
-  void CheckInvariants() const { transactions_.CheckInvariants(); }
+  void CheckInvariants() const {
+    fetch_.CheckInvariants();
+    transactions_.CheckInvariants();
+  }
 
  private:
   void ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch);

@@ -128,7 +128,10 @@ Figures Node::GetFigures() const {
   figures.isr_expands = counts.in_sync_expands;
   figures.leader_changes = counts.leaderships;
   CountLogDirs(&figures);
-  figures.fetch_sessions = static_cast<int32_t>(apis_.fetch_sessions());
+  figures.fetch_sessions = static_cast<int32_t>(apis_.fetch().sessions());
+  figures.fetch_session_partitions = static_cast<int64_t>(apis_.fetch().cache().partitions());
+  figures.fetch_session_evictions = apis_.fetch().cache().evictions();
+  figures.fetch_session_refusals = apis_.fetch().cache().refusals();
   figures.problems = image.problems();
   return figures;
 }

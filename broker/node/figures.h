@@ -169,6 +169,9 @@ struct Figures {
   uint64_t isr_expands = 0;
   uint64_t leader_changes = 0;  // partitions that this broker began to lead
   int32_t fetch_sessions = 0;
+  int64_t fetch_session_partitions = 0;
+  int64_t fetch_session_evictions = 0;
+  int64_t fetch_session_refusals = 0;
   std::map<std::string, uint64_t> denials;  // by API; empty without an authorizer
   uint64_t acls = 0;
   QuotaCounts produce_quotas;

@@ -171,6 +171,8 @@ void AddDoors(BrokerConfig* c, Setters* setters) {
   setters->merge(Setters{
       {"broker.rack", Text(&c->options.rack)},
       {"fetch.max.bytes", Integer(&c->options.fetch_max_bytes, 1024, kInt32Max)},
+      {"max.incremental.fetch.session.cache.slots", Integer(&c->options.fetch_session_slots, 0, kInt32Max)},
+      {"synod.max.fetch.session.partitions", Integer(&c->options.fetch_session_partitions, 0, kInt32Max)},
       {"socket.request.max.bytes", Integer(&c->options.socket_request_max_bytes, 1, kRequestMax)},
       {"max.connections", Integer(&c->connections.policy.broker.connections, 0, kInt32Max)},
       {"num.network.threads", Integer(&c->network_threads, 0, kInt32Max)},

@@ -117,7 +117,6 @@ constexpr runtime::IneffectiveKey kTable[] = {
     {"socket.receive.buffer.bytes", "-1", kSockets},
     {"socket.listen.backlog.size", "", "the operating system's limit applies (net.core.somaxconn)"},
     {"max.request.partition.size.limit", "", "only the response size limits the number of partitions in a response"},
-    {"max.incremental.fetch.session.cache.slots", "", "every connection may have a fetch session"},
     {"delete.records.purgatory.purge.interval.requests", "", kWaiting},
     {"fetch.purgatory.purge.interval.requests", "", kWaiting},
     {"producer.purgatory.purge.interval.requests", "", kWaiting},

@@ -78,6 +78,13 @@ void Records(const node::Figures& f, PrometheusText* out) {
                "Times a log file could not be opened because no file descriptor was free")
       .Add(f.descriptor_shortages);
   out->Gauge("synod_broker_fetch_sessions", "Open fetch sessions").Add(f.fetch_sessions);
+  out->Gauge("synod_broker_fetch_session_partitions", "Partitions in the fetch sessions of consumers")
+      .Add(f.fetch_session_partitions);
+  out->Counter("synod_broker_fetch_session_evictions_total", "Fetch sessions evicted because the cache was full")
+      .Add(f.fetch_session_evictions);
+  out->Counter("synod_broker_fetch_session_refusals_total",
+               "Fetches served without a session because the cache was full")
+      .Add(f.fetch_session_refusals);
 }
 
 void LogDirMetrics(const node::Figures& f, PrometheusText* out) {

@@ -144,9 +144,10 @@ bool Throttler::MeterFetch(const handlers::RequestInfo& info, protocol::FetchReq
   if (!quota) return true;
   // Otherwise every new connection would get records, however far the client is over its quota.
   if (const int32_t ms = ThrottleMs(&fetch_, *quota, clock_->Monotonic()); ms > 0) {
-    protocol::FetchResponse empty;
-    empty.throttle_time_ms = ms;
-    (*respond)(empty);
+    *respond = [ms, next = std::move(*respond)](protocol::FetchResponse empty) mutable {
+      empty.throttle_time_ms = ms;
+      next(empty);
+    };
     return false;
   }
   const double burst = std::max(fetch_.meters.Burst(quota->rate), 1.0);

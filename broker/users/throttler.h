@@ -47,7 +47,7 @@ class Throttler {
   // Makes `respond` charge the request.
   void MeterProduce(const handlers::RequestInfo& info, handlers::Respond<protocol::ProduceResponse>* respond);
   // Makes `respond` charge the records, and limits the request to one window's bytes. False: the client is over its
-  // quota already, and has been answered without records. Followers are exempt.
+  // quota already, and must be answered without records; `respond` adds the delay. Followers are exempt.
   bool MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
                   handlers::Respond<protocol::FetchResponse>* respond);
 

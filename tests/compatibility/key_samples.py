@@ -65,6 +65,7 @@ controlled.shutdown.enable=true listeners=INSIDE://127.0.0.1:12710 advertised.li
 listener.security.protocol.map=INSIDE:PLAINTEXT inter.broker.listener.name=INSIDE max.connections=100 connections.max.idle.ms=600000
 quota.window.num=5 quota.window.size.seconds=2
 socket.request.max.bytes=104857600 fetch.max.bytes=57671680 num.partitions=2 default.replication.factor=3 min.insync.replicas=2
+max.incremental.fetch.session.cache.slots=500 synod.max.fetch.session.partitions=100000
 auto.create.topics.enable=false delete.topic.enable=false max.broker.partitions=100 unclean.leader.election.enable=false
 auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 synod.log.sync=true replica.lag.time.max.ms=20000
 cordoned.log.dirs=@DIR@ synod.log.dir.slow.ms=8000 synod.log.dir.stall.ms=800 synod.log.dirs.removed=AAAAAAAAAAAAAAAAAAAAAQ

@@ -310,6 +310,61 @@ def test_cve_2018_1288_only_brokers_fetch_as_followers(site):
     equal(produce(admin, "t"), set(), "replication resumes")
 
 
+def test_a_fetch_session_follows_acls_and_quotas(site):
+    (broker,) = start(site)
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    create_topics(admin, "idle", "t")
+    equal(produce(admin, "t"), set())
+    grant(admin, "Allow alice Read Topic idle", host="127.0.0.1")
+    idle, busy, offsets = (fetch_request(name)["topics"] for name in ("idle", "t", "__consumer_offsets"))
+    session, epochs = alice.ask("Fetch", 12, session_epoch=0, topics=idle + busy)["session_id"], itertools.count(1)
+    check(session != 0, "a session was opened")
+
+    def send(client=alice, **more):
+        client.send("Fetch", 12, session_id=session, session_epoch=next(epochs), **more)
+        return client
+
+    def received(client):
+        """{topic: its error, or whether it has records}"""
+        response = client.receive()
+        equal((response["error_code"], response["session_id"]), (0, session))
+        return {topic["topic"]: each["error_code"] or bool(each["records"]) for topic in response["responses"] for each in topic["partitions"]}
+
+    equal(errors(admin.ask("Fetch", 12, session_id=session, session_epoch=1)), {70}, "another principal")
+    equal(received(send()), {"t": TOPIC})
+    grant(admin, "Allow alice Read Topic t")
+    equal(received(send()), {"t": True})
+    equal(received(send(**fetch_request("t", offset=1))), {})
+    equal(received(send(connect(broker, "alice", source="127.0.0.2"))), {"idle": TOPIC}, "from another host")
+    equal(received(send()), {"idle": False})
+    revoke(admin, "Allow alice Read Topic t")
+    equal(received(send()), {"t": TOPIC}, "an idle partition")
+    grant(admin, "Allow alice Read Topic t")
+    equal(received(send()), {"t": False})
+    send(min_bytes=1, max_wait_ms=60_000)
+    revoke(admin, "Allow alice Read Topic t")
+    equal(produce(admin, "t") | produce(admin, "idle"), set())
+    equal(received(alice), {"t": TOPIC, "idle": True}, "a request that waited")
+    grant(admin, "Allow alice Read Topic t")
+
+    def quota(**change):
+        entry = {"entity": [{"entity_type": "user", "entity_name": "alice"}], "ops": [{"key": "consumer_byte_rate", **change}]}
+        equal(errors(admin.ask("AlterClientQuotas", entries=[entry])), set())
+
+    # A throttled connection is muted, so each request has a new one.
+    quota(value=1.0)
+    check(send(connect(broker, "alice")).receive()["throttle_time_ms"] > 0, "the quota is used up")
+    equal(received(send(connect(broker, "alice"), **fetch_request("idle", offset=1))), {})
+    quota(remove=True)
+    equal(received(send()), {"t": True}, "the offset of the throttled request counts")
+
+    # A reader of __consumer_offsets has no session, whether or not it may read that topic.
+    equal(errors(send(topics=offsets).receive()), {70})
+    for client in (alice, admin):
+        response = client.ask("Fetch", 12, session_epoch=0, topics=busy + offsets)
+        equal((response["session_id"], len(response["responses"])), (0, 2))
+
+
 def test_denials_and_changes_are_audited(site):
     (broker,) = start(site, {"synod.audit.enable": "true"})
     admin, alice = connect(broker, "admin"), connect(broker, "alice")
@@ -349,4 +404,5 @@ if __name__ == "__main__":
     sys.exit(main("kafka_acl_apis", [
         test_every_api_needs_its_permissions, test_answers_are_filtered, test_cve_2018_17196_crafted_batches_need_the_transactional_id,
         test_a_waiting_fetch_ends_with_the_revocation, test_cve_2018_1288_only_brokers_fetch_as_followers,
-        test_transactions_are_filtered, test_denials_and_changes_are_audited, test_the_largest_users_new_groups_are_refused_first]))
+        test_transactions_are_filtered, test_a_fetch_session_follows_acls_and_quotas,
+        test_denials_and_changes_are_audited, test_the_largest_users_new_groups_are_refused_first]))

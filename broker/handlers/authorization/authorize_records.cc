@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/handlers/authorization/authorization_rules.h"
+#include "broker/handlers/records/fetch.h"
 #include "broker/model/error_code.h"
 #include "broker/model/record_batch.h"
 
@@ -63,6 +64,20 @@ TopicOfFetch UnfetchedTopic(const protocol::FetchRequest::Topics& asked, int16_t
   return topic;
 }
 
+// Nullopt if the caller may read all of it.
+std::optional<protocol::FetchResponse> WithoutDeniedRecords(Caller& caller, const protocol::FetchResponse& original) {
+  std::optional<protocol::FetchResponse> response;
+  for (size_t i = 0; i < original.responses.size(); ++i) {
+    const TopicOfFetch& topic = original.responses[i];
+    const int16_t error = caller.TopicError(AclOperation::kRead, topic.topic, topic.topic_id);
+    if (error == 0) continue;
+    if (!response.has_value()) response = original;
+    for (auto& partition : response->responses[i].partitions)
+      partition = UnfetchedPartition(partition.partition_index, error);
+  }
+  return response;
+}
+
 // Takes the records that the caller may no longer read out of a response that has waited.
 void Reauthorize(Caller& caller, bool as_replica, protocol::FetchResponse* response) {
   if (as_replica) {
@@ -70,11 +85,17 @@ void Reauthorize(Caller& caller, bool as_replica, protocol::FetchResponse* respo
       *response = Failure<protocol::FetchResponse>(DenialCode(ResourceType::kCluster));
     return;
   }
-  for (TopicOfFetch& topic : response->responses) {
-    const int16_t error = caller.TopicError(AclOperation::kRead, topic.topic, topic.topic_id);
-    if (error == 0) continue;
-    for (auto& partition : topic.partitions) partition = UnfetchedPartition(partition.partition_index, error);
-  }
+  if (auto checked = WithoutDeniedRecords(caller, *response)) *response = *std::move(checked);
+}
+
+// A denied partition must stay in its session, to be served once it is allowed. So the session gets the whole request
+// and does not read what is denied. Its responses are checked here all the same, which also records the denials.
+void AuthorizeSession(Caller& caller, Call<protocol::FetchRequest>& call) {
+  call.handler(call.info, call.request,
+               [caller, respond = std::move(call.respond)](const protocol::FetchResponse& original) mutable {
+                 const auto response = WithoutDeniedRecords(caller, original);
+                 respond(response.has_value() ? *response : original);
+               });
 }
 
 }  // namespace
@@ -99,8 +120,8 @@ void Authorize(Caller& caller, Call<protocol::ProduceRequest>& call) {
   Proceed(call, std::move(refused), &protocol::ProduceResponse::responses);
 }
 
-// Only followers have fetch sessions, and each of their requests carries the replica id. So checking every request
-// covers all partitions of a session, and a denied one never reaches the session.
+// Each request of a follower carries the replica id. So checking every request covers all partitions of its session,
+// and a denied one never reaches the session.
 void Authorize(Caller& caller, Call<protocol::FetchRequest>& call) {
   protocol::FetchRequest& request = call.request;
   const bool as_replica =
@@ -113,6 +134,8 @@ void Authorize(Caller& caller, Call<protocol::FetchRequest>& call) {
       response.responses.push_back(UnfetchedTopic(topic, DenialCode(ResourceType::kTopic)));
     return call.respond(response);
   }
+  DeclineUnsupportedSession(call.info, &request);
+  if (!as_replica && request.session_epoch >= 0) return AuthorizeSession(caller, call);
   auto refused = TakeRefused(&request.topics, [&](const auto& asked) -> std::optional<TopicOfFetch> {
     const int16_t error = as_replica ? 0 : caller.TopicError(AclOperation::kRead, asked.topic, asked.topic_id);
     if (error == 0) return std::nullopt;

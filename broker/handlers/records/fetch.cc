@@ -1,7 +1,10 @@
 #include "broker/handlers/records/fetch.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
+
+#include "broker/cluster/offsets_topic.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -28,34 +31,103 @@ void Refuse(ErrorCode error, Respond<protocol::FetchResponse> respond) {
   respond(response);
 }
 
+// Neither __consumer_offsets nor the fields for links report their changes to a session. Overlong names are kept out
+// so that the limit on partitions also limits memory.
+bool SessionCanServe(const RequestInfo& info, const protocol::FetchRequest& request) {
+  constexpr size_t kLongestName = 249;
+  return ReaderOf(info, request).kind == Reader::Kind::kConsumer && !request.for_link &&
+         std::ranges::none_of(request.topics, [](const auto& topic) {
+           return topic.topic.size() > kLongestName || topic.topic == cluster::kOffsetsTopic ||
+                  topic.topic_id == cluster::OffsetsTopic().id;
+         });
+}
+
 }  // namespace
+
+void DeclineUnsupportedSession(const RequestInfo& info, protocol::FetchRequest* request) {
+  if (request->session_epoch == 0 && ReaderOf(info, *request).kind != Reader::Kind::kFollower &&
+      !SessionCanServe(info, *request))
+    request->session_epoch = -1;
+}
 
 void Fetch::Handle(const RequestInfo& info, const protocol::FetchRequest& request,
                    Respond<protocol::FetchResponse> respond) {
   const Reader reader = ReaderOf(info, request);
   if (reader.kind == Reader::Kind::kFollower) return HandleFollower(reader, info, request, std::move(respond));
-  if (request.session_epoch > 0) return Refuse(ErrorCode::kFetchSessionIdNotFound, std::move(respond));
-  std::make_shared<FetchSession>(parts_, records_, reader, 0)->Handle(info, request, std::move(respond));
+  if (request.session_epoch > 0) {
+    const auto [error, session] = Continue(info, request);
+    if (session == nullptr) return Refuse(error, std::move(respond));
+    return session->Serve(info, request, std::move(respond));
+  }
+  CloseReplacedSession(info, request);
+  size_t partitions = 0;
+  for (const auto& topic : request.topics) partitions += topic.partitions.size();
+  const bool opens = request.session_epoch == 0 && partitions > 0 && SessionCanServe(info, request);
+  const auto session = std::make_shared<FetchSession>(parts_, records_, reader, opens ? cache_.Admit(partitions) : 0);
+  session->Update(request);
+  if (session->id() != 0) cache_.Add(session, info);
+  session->Serve(info, request, std::move(respond));
+}
+
+void Fetch::HandleThrottled(const RequestInfo& info, const protocol::FetchRequest& request,
+                            Respond<protocol::FetchResponse> respond) {
+  protocol::FetchResponse response;
+  if (request.session_epoch > 0) {
+    const auto [error, session] = Continue(info, request);
+    response.error_code = Code(error);
+    if (session != nullptr) response.session_id = session->id();
+  }
+  respond(response);
+}
+
+void Fetch::CloseReplacedSession(const RequestInfo& info, const protocol::FetchRequest& request) {
+  if (request.session_epoch <= 0 && cache_.Find(request.session_id, info.principal) != nullptr)
+    cache_.Remove(request.session_id);
+}
+
+Fetch::Continued Fetch::Continue(const RequestInfo& info, const protocol::FetchRequest& request) {
+  const FetchSessionCache::Slot* const slot = cache_.Find(request.session_id, info.principal);
+  if (slot == nullptr) return {ErrorCode::kFetchSessionIdNotFound};
+  const std::shared_ptr<FetchSession> session = slot->session;
+  if (session->next_epoch() != request.session_epoch) return {ErrorCode::kInvalidFetchSessionEpoch};
+  if (slot->by_topic_id != (info.version >= kFetchByTopicId)) return {ErrorCode::kFetchSessionTopicIdError};
+  if (!SessionCanServe(info, request)) {
+    cache_.Remove(session->id());
+    return {ErrorCode::kFetchSessionIdNotFound};
+  }
+  session->Update(request);
+  if (session->partitions() == 0) {
+    cache_.Remove(session->id());
+    return {};
+  }
+  if (!cache_.Touch(session->id())) return {ErrorCode::kFetchSessionIdNotFound};
+  return {.session = session};
 }
 
 void Fetch::HandleFollower(const Reader& reader, const RequestInfo& info, const protocol::FetchRequest& request,
                            Respond<protocol::FetchResponse> respond) {
-  std::shared_ptr<FetchSession>& session = sessions_[reader.broker];
+  const auto known = followers_.find(reader.broker);
+  std::shared_ptr<FetchSession> session = known == followers_.end() ? nullptr : known->second.session;
   if (request.session_epoch <= 0) {
     if (session != nullptr) session->AnswerEmpty();
     // Of brokers that are gone, or never were.
-    std::erase_if(sessions_, [&](const auto& entry) {
-      return entry.first != reader.broker && parts_.image->broker(entry.first) == nullptr;
-    });
+    std::erase_if(followers_, [&](const auto& entry) { return parts_.image->broker(entry.first) == nullptr; });
     if (last_session_id_ == 0) last_session_id_ = static_cast<int32_t>(parts_.random->Below(1 << 30));
     session = std::make_shared<FetchSession>(parts_, records_, reader, ++last_session_id_);
-  } else if (session == nullptr || session->id() != request.session_id || session->reader().czxid != reader.czxid) {
+    followers_[reader.broker] = {session, info.principal};
+  } else if (session == nullptr || session->id() != request.session_id || session->reader().czxid != reader.czxid ||
+             known->second.principal != info.principal) {
     return Refuse(ErrorCode::kFetchSessionIdNotFound, std::move(respond));
   } else if (session->next_epoch() != request.session_epoch) {
     return Refuse(ErrorCode::kInvalidFetchSessionEpoch, std::move(respond));
   }
-  const std::shared_ptr<FetchSession> held = session;
-  held->Handle(info, request, std::move(respond));
+  session->Update(request);
+  session->Serve(info, request, std::move(respond));
+}
+
+void Fetch::CheckInvariants() const {
+  cache_.CheckInvariants();
+  for (const auto& [broker, follower] : followers_) follower.session->CheckInvariants();
 }
 
 }  // namespace synod::broker::handlers

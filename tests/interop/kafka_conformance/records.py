@@ -29,6 +29,34 @@ def writing(s):
         s.produce(case, topic, batch(1, (producer, epoch, sequence)))
 
 
+@covers("Fetch")
+def sessions(s):
+    if s.version < 7:
+        return
+    topic = s.topic(3)
+    named = {"topic": topic["name"], "topic_id": topic["topic_id"]}
+    for index in (0, 1):
+        s.produce(None, topic, batch(), index)
+
+    def fetch(case, session_id, epoch, offsets=None, forgotten=None):
+        wishes = [{"partition": index, "fetch_offset": offset, "partition_max_bytes": 9999} for index, offset in (offsets or {}).items()]
+        return s.ask("Fetch", f"session: {case}", session_id=session_id, session_epoch=epoch, max_bytes=1,
+                     topics=[{**named, "partitions": wishes}] if wishes else [],
+                     forgotten_topics_data=[{**named, "partitions": forgotten}] if forgotten else [])["session_id"]
+    session = fetch("opened", 0, 0, {0: 0, 1: 0})
+    for epoch in (1, 2, 3):
+        fetch(f"turn {epoch}", session, epoch)
+    fetch("wrong epoch", session, 9)
+    fetch("idle", session, 4, {0: 1, 1: 1})
+    fetch("added", session, 5, {2: 0})
+    fetch("forgotten as well as listed", session, 6, {0: 0}, [0])
+    fetch("emptied", session, 7, forgotten=[0, 1, 2])
+    fetch("after it was emptied", session, 8)
+    session = fetch("opened again", 0, 0, {2: 0})
+    fetch("closed", session, -1, {2: 0})
+    fetch("after it was closed", session, 1)
+
+
 @covers("Fetch", "ListOffsets", "OffsetForLeaderEpoch", "DeleteRecords", "DescribeLogDirs", "AlterReplicaLogDirs")
 def reading(s):
     topic = s.topic()

@@ -83,6 +83,8 @@ class Session:
     def _plain(self, field, value):
         if field in CHOSEN and value not in (None, "", -1):
             return "set"
+        if field == "session_id" and value:
+            return "set"
         if field == "topic_id":
             return self._aliases.get(value, "another id")
         return value.replace(self.name, "own") if isinstance(value, str) else value

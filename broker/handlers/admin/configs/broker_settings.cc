@@ -62,6 +62,7 @@ const std::vector<Row>& Rows() {
       Plain("log.dirs", kString, &Options::log_dirs),
       Time("log.retention.check.interval.ms", kLong, ms, &Options::retention_check_interval),
       Plain("max.broker.partitions", kInt, &Options::max_broker_partitions),
+      Plain("max.incremental.fetch.session.cache.slots", kInt, &Options::fetch_session_slots),
       Plain("num.partitions", kInt, &Options::num_partitions),
       Plain("offset.metadata.max.bytes", kInt, &Options::offset_metadata_max_bytes),
       Time("offsets.retention.minutes", kInt, absl::Minutes(1), &Options::offsets_retention),

@@ -255,15 +255,6 @@ TEST_F(FetchTest, ConsumerThatWaitsHearsOfANewLeader) {
   EXPECT_EQ(Error(result->all()[0]), ErrorCode::kUnknownTopicOrPartition);
 }
 
-TEST_F(FetchTest, ConsumersHaveNoSessions) {
-  protocol::FetchRequest request = Request({0});
-  request.session_epoch = 0;
-  EXPECT_EQ(Begin(request)->response.session_id, 0);
-  request.session_id = 5;
-  request.session_epoch = 1;
-  EXPECT_EQ(Begin(request)->response.error_code, static_cast<int16_t>(ErrorCode::kFetchSessionIdNotFound));
-}
-
 TEST_F(FetchTest, ReadCommittedGetsAListOfAbortedTransactionsWhichIsEmpty) {
   protocol::FetchRequest request = Request({0});
   EXPECT_FALSE(Ask(request)[0].aborted_transactions.has_value());
