@@ -13,6 +13,7 @@ import urllib.request
 import kafka_aborted
 import kafka_comparison
 import kafka_floors
+import kafka_idle_consumer
 import kafka_join
 import kafka_keyed
 import kafka_partitions
@@ -23,7 +24,7 @@ from ensembles import maven_class_path
 from machine import BenchError
 
 ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted", "join",
-        "keyed", "sustained"]
+        "keyed", "sustained", "idle-consumer"]
 
 
 class Cluster:
@@ -263,6 +264,15 @@ class Bench:
             self.cluster.stop()
         return kafka_transactions.table(columns)
 
+    def idle_consumer_phase(self):
+        o = self.options
+        self.cluster = Cluster(o.data, o.bin)  # the old one has the same directory, so self.load and the final stop reach both
+        old = {"Synod, --old-bin": Cluster(o.data, o.old_bin)} if o.old_bin else {}
+
+        def create_topic():
+            self.load("topic", "--partitions", kafka_idle_consumer.PARTITIONS, "--replicas", 1, topic=kafka_idle_consumer.TOPIC)
+        return kafka_transactions.table(kafka_idle_consumer.compare({**old, "Synod": self.cluster}, create_topic, self.kafka_class_path(), o.rounds))
+
     def interval_phase(self):
         columns = {}
         clusters = self.transaction_clusters()
@@ -327,7 +337,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval, join and keyed; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval, join, keyed and idle-consumer; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
@@ -383,7 +393,7 @@ def main():
         if kills := [row for row in ("failover", "controller") if row in o.rows]:
             bench.failover_phase(kills)
         phases = {"transactions": bench.transactions_phase, "aborted": bench.aborted_phase, "interval": bench.interval_phase,
-                  "join": bench.join_phase, "compare": bench.comparison_phase,
+                  "join": bench.join_phase, "compare": bench.comparison_phase, "idle-consumer": bench.idle_consumer_phase,
                   "keyed": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.keyed),
                   "sustained": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.sustained)}
         tables = [phase() for row, phase in phases.items() if row in o.rows]
