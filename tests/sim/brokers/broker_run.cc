@@ -58,6 +58,9 @@ broker::BrokerOptions Options(Random* random) {
   options.rack_aware_fetch = random->OneIn(2);
   options.log_dir_slow = absl::Milliseconds(random->Between(300, 800));
   if (random->OneIn(10)) options.features_held_back.emplace_back(broker::cluster::kLogDirsFeature);
+  options.fetch_session_slots = static_cast<int32_t>(random->Between(2, 16));
+  options.fetch_session_partitions = static_cast<int32_t>(random->Between(2, 20));
+  options.fetch_session_eviction_age = absl::Milliseconds(random->Between(200, 1500));
   return options;
 }
 

@@ -83,7 +83,8 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   for (const std::string must :
        {"running groups converted to the consumer protocol", "running groups converted to the classic protocol",
         "revocations", "commits with an older epoch accepted", "commits with an older epoch refused",
-        "partitions assigned to the tenant", "fetches served by a follower"}) {
+        "partitions assigned to the tenant", "fetches served by a follower",
+        "partitions left out by a fetch session"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :

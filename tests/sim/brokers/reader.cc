@@ -37,15 +37,18 @@ void PartitionReader::Read() {
   wish.current_leader_epoch = leader->epoch;
   wish.fetch_offset = offset_;
   wish.last_fetched_epoch = last_epoch_;
-  wish.partition_max_bytes = static_cast<int32_t>(client_->random().Between(100, 4000));
+  // With a new limit, the partition is listed in the request even if its offset is the same.
+  if (max_bytes_ == 0 || client_->random().OneIn(3))
+    max_bytes_ = static_cast<int32_t>(client_->random().Between(100, 4000));
+  wish.partition_max_bytes = max_bytes_;
   auto& topic = request.topics.emplace_back();
   topic.topic = partition_.topic;
   topic.partitions.push_back(wish);
   const NodeNumber replica = replica_.value_or(leader->broker);
-  client_->calls().Call(replica, client_->calls().IdleLane(replica, kFetchLanes), request, 12, absl::Seconds(2),
-                        [this, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<const FetchResponse*> answer) {
-                          if (!alive.expired()) OnAnswer(answer);
-                        });
+  fetcher_.Fetch(client_, replica, client_->calls().IdleLane(replica, kFetchLanes), request, absl::Seconds(2),
+                 [this, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<const FetchResponse*> answer) {
+                   if (!alive.expired()) OnAnswer(answer);
+                 });
 }
 
 void PartitionReader::OnAnswer(absl::StatusOr<const FetchResponse*> answer) {

@@ -10,6 +10,7 @@
 #include "broker/protocol/messages.h"
 #include "tests/sim/brokers/kafka_client.h"
 #include "tests/sim/brokers/record_truth.h"
+#include "tests/sim/brokers/session_fetcher.h"
 
 namespace synod::sim {
 
@@ -40,6 +41,8 @@ class PartitionReader {
   int64_t offset_;
   int32_t last_epoch_ = -1;  // of the last record read
   std::string rack_;
+  int32_t max_bytes_ = 0;
+  SessionFetcher fetcher_;
   std::optional<NodeNumber> replica_;  // the preferred one, until the next error
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

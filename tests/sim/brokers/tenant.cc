@@ -54,18 +54,18 @@ void Tenant::Read() {
   request.replica_id = as_follower ? tenant_.AnyBroker() : -1;
   request.max_wait_ms = 50;
   for (const char* topic : {"alpha", "beta"}) request.topics.push_back({topic, {}, {{.partition_max_bytes = 1}}});
-  tenant_.calls().Call(tenant_.AnyBroker(), kWorkLane, request, 12, kTenantTimeout,
-                       [this, as_follower](const absl::StatusOr<const broker::protocol::FetchResponse*>& answer) {
-                         if (!answer.ok()) return;
-                         for (const auto& topic : (*answer)->responses) {
-                           const bool denied =
-                               topic.partitions.at(0).error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed);
-                           ++(denied ? denied_ : allowed_);
-                           if (denied || (!as_follower && topic.topic == "alpha")) continue;
-                           violation_ = as_follower ? "the tenant fetched as a follower (A15)"
-                                                    : "the tenant fetched a topic that it is denied (A14)";
-                         }
-                       });
+  fetcher_.Fetch(&tenant_, tenant_.AnyBroker(), kWorkLane, request, kTenantTimeout,
+                 [this, as_follower](const absl::StatusOr<const broker::protocol::FetchResponse*>& answer) {
+                   if (!answer.ok()) return;
+                   for (const auto& topic : (*answer)->responses) {
+                     const bool denied =
+                         topic.partitions.at(0).error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed);
+                     ++(denied ? denied_ : allowed_);
+                     if (denied || (!as_follower && topic.topic == "alpha")) continue;
+                     violation_ = as_follower ? "the tenant fetched as a follower (A15)"
+                                              : "the tenant fetched a topic that it is denied (A14)";
+                   }
+                 });
 }
 
 std::string Tenant::LostEntry(const std::string& znode) const {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tests/sim/brokers/kafka_client.h"
+#include "tests/sim/brokers/session_fetcher.h"
 
 namespace synod::sim {
 
@@ -36,6 +37,7 @@ class Tenant {
 
   KafkaClient administrator_;
   KafkaClient tenant_;
+  SessionFetcher fetcher_;
   bool stopped_ = false;
   int last_user_ = 0;
   std::set<std::string> acknowledged_;  // principals

@@ -34,13 +34,15 @@ void CommittedReader::Read(const TopicPartition& partition, bool again) {
   const NodeNumber replica = again && random.OneIn(2) ? client_->AnyBroker() : leader->broker;
   const bool follower = replica != leader->broker;
   request.rack_id = RackOf(replica);
-  client_->calls().Call(
-      replica, client_->calls().IdleLane(replica, kWorkLane), request, 12, absl::Milliseconds(500),
+  SessionFetcher& fetcher = again ? rereader_ : fetchers_[partition];
+  fetcher.Fetch(
+      client_, replica, client_->calls().IdleLane(replica, kWorkLane), request, absl::Milliseconds(500),
       [this, partition, from, follower](const absl::StatusOr<const FetchResponse*>& answer) {
         if (!answer.ok() || (*answer)->responses.empty() || (*answer)->responses[0].partitions.at(0).error_code != 0)
           return client_->Refresh([] {});
         const auto& entry = (*answer)->responses[0].partitions[0];
         if (entry.preferred_read_replica >= 0) return;
+        if (!entry.records.has_value()) truth_->Count("partitions left out by a fetch session");
         if (follower) truth_->Count("fetches served by a follower");
         OnFetched(partition, from, entry);
       });

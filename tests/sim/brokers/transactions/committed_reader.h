@@ -6,6 +6,7 @@
 #include <map>
 
 #include "broker/protocol/messages.h"
+#include "tests/sim/brokers/session_fetcher.h"
 #include "tests/sim/brokers/transactions/requests.h"
 #include "tests/sim/brokers/transactions/truth.h"
 
@@ -31,6 +32,8 @@ class CommittedReader {
   TransactionClient* const client_;
   TransactionTruth* const truth_;
   std::map<broker::TopicPartition, int64_t> reached_;
+  std::map<broker::TopicPartition, SessionFetcher> fetchers_;
+  SessionFetcher rereader_;  // its sessions keep changing their partition
   int plain_records_ = 0;
 };
 
