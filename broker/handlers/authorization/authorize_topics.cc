@@ -92,7 +92,7 @@ std::optional<DeletedTopic> RefusalOfDeletion(Caller& caller, const std::optiona
   if (!name.has_value()) {
     if (!caller.options().authorizer || id.empty()) return std::nullopt;
     // Answered here, because the handler may find the id a moment later.
-    if (caller.image().topic(id, &resolved) == nullptr) {
+    if (cluster::ReadableTopic(caller.image(), id, &resolved) == nullptr) {
       refusal.error_code = Code(ErrorCode::kUnknownTopicId);
       refusal.error_message = absl::StrCat("topic id ", id.ToString(), " does not exist");
       return refusal;

@@ -8,6 +8,7 @@
 
 #include "broker/handlers/metadata/live_leader.h"
 #include "broker/handlers/metadata/metadata_view.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 #include "broker/handlers/records/data_parts.h"
 #include "broker/model/error_code.h"
 
@@ -20,10 +21,13 @@ struct Led {
 
 // kUnknownTopicOrPartition, kNotLeaderOrFollower; kFencedLeaderEpoch and kUnknownLeaderEpoch if the client says that it
 // knows of another epoch
-// (`current_leader_epoch` -1: it does not say).
+// (`current_leader_epoch` -1: it does not say). kInvalidTopicException for __consumer_offsets, which has no log.
 inline Led FindLed(const DataParts& parts, const std::string& topic, int32_t partition,
                    int32_t current_leader_epoch = -1) {
-  if (parts.image->partition({topic, partition}) == nullptr) return {ErrorCode::kUnknownTopicOrPartition};
+  if (parts.image->partition({topic, partition}) == nullptr) {
+    return {IsOffsetsPartition(*parts.image, topic, partition) ? ErrorCode::kInvalidTopicException
+                                                               : ErrorCode::kUnknownTopicOrPartition};
+  }
   replication::Partition* const found = parts.replicas->Find(topic, partition);
   if (found == nullptr) return {ErrorCode::kNotLeaderOrFollower};
   const ErrorCode error = found->CheckLeader(current_leader_epoch);

@@ -8,6 +8,7 @@
 
 #include "broker/handlers/dispatch/entry_result.h"
 #include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 #include "broker/handlers/records/leader_check.h"
 #include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
@@ -141,6 +142,11 @@ void LogOffsets::FindEpochEnds(const RequestInfo&, const protocol::OffsetForLead
     for (const auto& asked : topic.partitions) {
       auto& found = out.partitions.emplace_back();
       found.partition = asked.partition;
+      if (IsOffsetsPartition(*parts_.image, topic.topic,
+                             asked.partition)) {  // it has no epochs, so the end is undefined
+        found.error_code = Code(CheckOffsetsLeader(*parts_.image, parts_.options->id, asked.partition));
+        continue;
+      }
       const Led led = FindLed(parts_, topic.topic, asked.partition, asked.current_leader_epoch);
       found.error_code = static_cast<int16_t>(led.error);
       if (led.error != ErrorCode::kNone) continue;

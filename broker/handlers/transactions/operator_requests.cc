@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 #include "coordinator/base/log.h"
 #include "re2/re2.h"
 
@@ -116,6 +117,10 @@ void DescribeProducers(const DataParts& parts, const RequestInfo&, const protoco
     for (const int32_t index : topic.partition_indexes) {
       auto& out = response.topics.back().partitions.emplace_back();
       out.partition_index = index;
+      if (IsOffsetsPartition(*parts.image, topic.name, index)) {  // it has no producers
+        out.error_code = Code(CheckOffsetsLeader(*parts.image, parts.options->id, index));
+        continue;
+      }
       // As in Kafka, followers answer too.
       const replication::Partition* const partition = parts.replicas->Find(topic.name, index);
       if (partition == nullptr || !seen.insert(partition->name()).second) {

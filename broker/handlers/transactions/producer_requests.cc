@@ -9,6 +9,7 @@
 #include "broker/cluster/features.h"
 #include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/dispatch/unsupported.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -53,12 +54,14 @@ void AddPartitionsOf(const cluster::ClusterImage& image, transaction::Coordinato
   bool all_exist = true;
   for (const auto& topic : asked.topics) {
     results->emplace_back().name = topic.name;
+    const ErrorCode missing =
+        IsOffsetsTopic(image, topic.name) ? ErrorCode::kInvalidTopicException : ErrorCode::kUnknownTopicOrPartition;
     for (const int32_t index : topic.partitions) {
       const bool exists = image.partition({topic.name, index}) != nullptr;
       if (exists) participants.partitions[image.topic(topic.name)->id].insert(index);
       all_exist = all_exist && exists;
       results->back().results_by_partition.push_back(
-          {index, Code(exists ? ErrorCode::kOperationNotAttempted : ErrorCode::kUnknownTopicOrPartition)});
+          {index, Code(exists ? ErrorCode::kOperationNotAttempted : missing)});
     }
   }
   if (!all_exist || participants.partitions.empty()) return;

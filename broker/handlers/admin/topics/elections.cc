@@ -13,6 +13,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/metadata/live_leader.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -88,6 +89,8 @@ void Elections::Elect(const RequestInfo& /*info*/, const ElectLeadersRequest& re
 }
 
 EntryResult Elections::Judge(Kind kind, const TopicPartition& partition) const {
+  if (IsOffsetsPartition(*parts_.image, partition.topic, partition.partition))
+    return {ErrorCode::kElectionNotNeeded, "the partition is always led by the coordinator of its groups"};
   const cluster::TopicInfo* const topic = parts_.image->topic(partition.topic);
   const cluster::PartitionInfo* const info = parts_.image->partition(partition);
   if (info == nullptr || topic->deleting) {

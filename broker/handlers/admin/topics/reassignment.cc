@@ -10,6 +10,7 @@
 #include "broker/controller/election.h"
 #include "broker/handlers/admin/topics/topic_change.h"
 #include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 #include "broker/handlers/metadata/topic_plan.h"
 
 namespace synod::broker::handlers {
@@ -66,6 +67,10 @@ EntryResult CheckSameFactor(const cluster::PartitionInfo& partition, size_t want
 
 using TopicRequest = AlterPartitionReassignmentsRequest::Topics;
 
+EntryResult NoSuchPartition(const std::string& topic, int32_t index) {
+  return {ErrorCode::kUnknownTopicOrPartition, absl::StrCat("topic '", topic, "' has no partition ", index)};
+}
+
 // Each partition for itself: one that is refused does not hold up the others.
 void Edit(const AdminParts& parts, const TopicRequest& request, bool may_resize, cluster::TopicInfo* topic,
           std::vector<EntryResult>* outcomes) {
@@ -75,8 +80,7 @@ void Edit(const AdminParts& parts, const TopicRequest& request, bool may_resize,
     const int32_t index = request.partitions[i].partition_index;
     EntryResult& outcome = (*outcomes)[i];
     if (index < 0 || index >= static_cast<int32_t>(topic->partitions.size())) {
-      outcome = {ErrorCode::kUnknownTopicOrPartition,
-                 absl::StrCat("topic '", request.name, "' has no partition ", index)};
+      outcome = NoSuchPartition(request.name, index);
     } else if (!seen.insert(index).second) {
       outcome = {ErrorCode::kInvalidRequest, "the partition appears more than once in the request"};
     } else {
@@ -88,6 +92,21 @@ void Edit(const AdminParts& parts, const TopicRequest& request, bool may_resize,
       if (outcome.ok() && target && !may_resize) outcome = CheckSameFactor(partition, target->size());
       if (outcome.ok() && !unclean) outcome = CheckCopyStays(*parts.image, partition, next.replicas);
       if (outcome.ok()) partition = std::move(next);
+    }
+  }
+}
+
+// Only the present assignment of __consumer_offsets is accepted, so that a saved plan of all topics can be executed.
+void CheckOffsetsPlan(const AdminParts& parts, const TopicRequest& request, std::vector<EntryResult>* outcomes) {
+  for (size_t i = 0; i < request.partitions.size(); ++i) {
+    const auto& [index, target] = request.partitions[i];
+    if (!IsOffsetsPartition(*parts.image, request.name, index)) {
+      (*outcomes)[i] = NoSuchPartition(request.name, index);
+    } else if (!target) {
+      cluster::PartitionInfo at_rest;
+      (*outcomes)[i] = CancelReassignment(&at_rest);
+    } else if (*target != Numbers({parts.image->group_slot(index).broker})) {
+      (*outcomes)[i] = RefuseOffsetsChange("it has no replicas to move");
     }
   }
 }
@@ -139,6 +158,10 @@ void Reassignments::Alter(const RequestInfo& /*info*/, const AlterPartitionReass
         }
         answer->Close();
       });
+      if (IsOffsetsTopic(*parts_.image, topic.name)) {
+        CheckOffsetsPlan(parts_, topic, outcomes.get());
+        return done({});
+      }
       const auto edit = [parts = parts_, topic, may_resize, outcomes](cluster::TopicInfo* info) -> EntryResult {
         Edit(parts, topic, may_resize, info, outcomes.get());
         return {};

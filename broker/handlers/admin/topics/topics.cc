@@ -12,6 +12,7 @@
 #include "broker/handlers/admin/configs/config_view.h"
 #include "broker/handlers/admin/topics/topic_change.h"
 #include "broker/handlers/metadata/live_leader.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -193,11 +194,12 @@ void Topics::DeleteAll(const RequestInfo& info, const std::shared_ptr<Gathering<
     const std::optional<std::string> name_given = out.name;
     const TopicId id_given = out.topic_id;
     std::string name = name_given.value_or("");
-    const cluster::TopicInfo* const topic =
-        name_given ? parts_.image->topic(name) : parts_.image->topic(id_given, &name);
+    const cluster::TopicInfo* const topic = name_given ? cluster::ReadableTopic(*parts_.image, name)
+                                                       : cluster::ReadableTopic(*parts_.image, id_given, &name);
     if (topic != nullptr) {
       out.name = name;
       out.topic_id = topic->id;
+      if (topic == &cluster::OffsetsTopic()) return done(RefuseOffsetsChange("it cannot be deleted"));
       if (EntryResult refused = ChargeMutations(info, kDeleteTopicsKnowsQuota, topic->partitions.size());
           !refused.ok()) {
         done(std::move(refused));
@@ -271,6 +273,8 @@ void Topics::AddPartitions(const RequestInfo& info, const CreatePartitionsReques
       });
       if (times[request.topics[i].name] > 1) {
         done({ErrorCode::kInvalidRequest, "the topic appears more than once in the request"});
+      } else if (IsOffsetsTopic(*parts_.image, request.topics[i].name)) {
+        done(RefuseOffsetsChange("it cannot get more partitions"));
       } else if (EntryResult refused = TakeGrowth(*parts_.image, request.topics[i], &budget); !refused.ok()) {
         done(std::move(refused));
       } else {
