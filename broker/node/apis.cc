@@ -1,15 +1,38 @@
 #include "broker/node/apis.h"
 
+#include <functional>
 #include <utility>
+#include <vector>
 
 #include "broker/cluster/features.h"
 #include "broker/handlers/admin/brokers/log_dirs.h"
 #include "broker/handlers/authorization/admin_requests.h"
+#include "broker/handlers/metadata/read_only_topic.h"
 
 namespace synod::broker::node {
 
 using handlers::RequestInfo;
 using handlers::Respond;
+
+namespace {
+
+handlers::CoordinatedCount CountGroups(const group::GroupCoordinator* groups) {
+  std::vector<group::LiveGroup*> all;
+  handlers::CoordinatedCount count{.slots = groups->owned_slots(), .loaded = groups->List(&all) == ErrorCode::kNone};
+  for (const group::LiveGroup* const live : all) count.Add(live->name(), live->offsets().size());
+  return count;
+}
+
+// They share the slots of groups.
+handlers::CoordinatedCount CountTransactionalIds(const group::GroupCoordinator* groups,
+                                                 const transaction::Coordinator* transactions) {
+  handlers::CoordinatedCount count{.slots = groups->owned_slots()};
+  count.loaded =
+      transactions->ForEach([&count](const transaction::LiveId& id) { count.Add(id.name(), 0); }) == ErrorCode::kNone;
+  return count;
+}
+
+}  // namespace
 
 Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::GroupCoordinator* groups,
            protocol::PeerClient* peers, users::Throttler* throttler, handlers::Dispatch* dispatch)
@@ -25,7 +48,8 @@ Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::Group
   transactions_.Serve(dispatch);
   ServeRecords(throttler, dispatch);
   groups_.Serve(dispatch);
-  admin->Serve(dispatch);
+  admin->Serve(dispatch, {std::bind_front(CountGroups, groups),
+                          std::bind_front(CountTransactionalIds, groups, transactions_.coordinator())});
 }
 
 TransactionCounts Apis::transaction_counts() const {
@@ -85,7 +109,10 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
   dispatch->Serve<AlterReplicaLogDirsRequest>(
       {0, 2}, [this](const RequestInfo&, const AlterReplicaLogDirsRequest& request,
                      Respond<AlterReplicaLogDirsResponse> respond) {
-        respond(handlers::AlterReplicaLogDirs(request, std::bind_front(&replication::Replicas::Move, data_.replicas)));
+        respond(handlers::AlterReplicaLogDirs(request, [this](const TopicPartition& name, const std::string& path) {
+          if (handlers::IsOffsetsTopic(*data_.image, name.topic)) return ErrorCode::kInvalidTopicException;
+          return data_.replicas->Move(name, path);
+        }));
       });
   dispatch->Serve<DescribeLogDirsRequest>({0, 5}, [this](const RequestInfo&, const DescribeLogDirsRequest& request,
                                                          Respond<DescribeLogDirsResponse> respond) {

@@ -2,7 +2,6 @@
 
 With --full the broker has 2,000 topics, arrays are as long as the limits allow, and no request may hold the loop for 100 ms."""
 
-import contextlib
 import socket
 import struct
 import sys
@@ -18,7 +17,8 @@ REPLICAS_MAX = TOPICS + PARTITIONS + (300 if FULL else 20)
 STRING_MAX, SPARE_ENTRIES, SPARE_RESOURCES, SPARE_WRITES = 32_767, 50_000, 10_000, 1000
 ENTRIES_MAX = SPARE_ENTRIES + 2 * (3 * TOPICS + 1 + 2 * PARTITIONS)
 RESPONSE_MAX_BYTES = 64 << 20
-INVALID_REGULAR_EXPRESSION, POLICY_VIOLATION = 128, 44
+INVALID_REGULAR_EXPRESSION, POLICY_VIOLATION, INVALID_REQUEST = 128, 44, 42
+ANSWERED, REFUSED = "answered", "refused"
 PATTERNS = {
     "Unicode classes": r"\pL" * 2700,
     "a few Unicode classes": r"(?i)[^\pL]" * 8,
@@ -128,6 +128,35 @@ class Encoded:
 class FastCodec(Codec):
     def write_one(self, field, value):
         return value.data if isinstance(value, Encoded) else super().write_one(field, value)
+
+
+class FirstError(Codec):
+    """Decodes a response only up to its first error."""
+
+    error = 0
+
+    def read_field(self, field):
+        if self.error:
+            return None
+        if field.list:
+            for _ in range(self.read_length("list")):
+                self.read_one(field)
+                if self.error:
+                    break
+            return None
+        value = self.read_one(field)
+        if field.name.endswith("error_code"):
+            self.error = value
+        return value
+
+    def read_varint(self):
+        return 0 if self.error else super().read_varint()
+
+
+def first_error(api, version, response):
+    codec = FirstError(api, version, response[4 + (version >= api.flexible) :])
+    codec.read(api.messages["Response"])
+    return codec.error
 
 
 def paths(layout, above=()):
@@ -244,7 +273,7 @@ class Cluster:
                 "max.broker.partitions": REPLICAS_MAX,
             },
         )
-        self.connection, self.samples, self.topic_ids = Connection(self.broker.port), dict(SAMPLES), []
+        self.connection, self.samples, self.topic_ids, self.response = Connection(self.broker.port), dict(SAMPLES), [], b""
 
     def succeed(self, api, version=None, /, **values):
         def attempt():
@@ -299,11 +328,12 @@ class Cluster:
         return self
 
     def send(self, frame):
-        """The size of the response."""
+        """The size of the response, which is kept in self.response."""
         with socket.create_connection(("127.0.0.1", self.broker.port), 120) as connection, connection.makefile("rb") as responses:
             connection.sendall(sized(frame))
             size = responses.read(4)
-            return struct.unpack(">i", size)[0] if size else CLOSED
+            self.response = size and responses.read(struct.unpack(">i", size)[0])
+            return len(self.response) or CLOSED
 
 
 def versions(field):
@@ -314,28 +344,31 @@ def versions(field):
 
 
 def requests(shapes, path):
-    """(description, frame, whether it must be answered, refused, or None for either)"""
+    """(description, frame, ANSWERED, REFUSED with an error, CLOSED, or None for any)"""
     field = path[-1]
     if field.list:
-        limited = shapes.api.name == "ListGroups"
         counts = [None] if FULL else [SPARE_WRITES]
         if FULL and shapes.api.name in ("Produce", "DeleteRecords", "WriteTxnMarkers"):
             counts.append(SPARE_WRITES + TOPICS + PARTITIONS)
         elif FULL and len(path) == 1:
             counts.append(SPARE_RESOURCES + TOPICS)
         for count in counts:
-            answered = None if FULL or limited else True
+            answered = None if FULL else ANSWERED
             yield f"{count or 'most'} repeated", shapes.with_list(path, shapes.repeated, count), answered
             yield f"{count or 'most'} distinct", shapes.with_list(path, shapes.distinct, count), answered
         yield "long names", shapes.with_list(path, shapes.distinct, 125 if FULL else 20, STRING_MAX), None
-        yield "too many", shapes.with_list(path, shapes.repeated, 120_000 if FULL else ENTRIES_MAX + 1000), False
+        # The room for the settings of each topic, or for the offsets of each group.
+        more = {"configuration_keys": 50 * REPLICAS_MAX, "partition_indexes": 10 * (2 * TOPICS + PARTITIONS)}.get(field.name, 0)
+        yield "too many", shapes.with_list(path, shapes.repeated, ENTRIES_MAX + 5000 + more), REFUSED
+        if FULL:
+            yield "far too many", shapes.with_list(path, shapes.repeated, 250_000), None
     elif field.type == "str":
         yield "long", shapes.with_value(path, "x" * STRING_MAX), None
         yield "long, with long arrays beside it", shapes.with_long_name(path), None
         if shapes.codec.flexible:
-            yield "too long", shapes.with_value(path, "x" * (STRING_MAX + 1)), False
+            yield "too long", shapes.with_value(path, "x" * (STRING_MAX + 1)), CLOSED
         if field.name.endswith(("pattern", "regex")):
-            yield from ((name, shapes.with_value(path, pattern), True) for name, pattern in PATTERNS.items())
+            yield from ((name, shapes.with_value(path, pattern), ANSWERED) for name, pattern in PATTERNS.items())
     elif field.type in ("bytes", "records"):
         yield "long", shapes.with_value(path, b"x" * (15 << 20 if FULL else 1 << 20)), None
 
@@ -348,13 +381,12 @@ def every_request_is_answered_or_refused(site):
         for api in apis:
             for path in paths(api.messages["Request"]):
                 for version in versions(path[-1]):
-                    for description, frame, answered in requests(Shapes(api, version, cluster), path):
+                    for description, frame, expected in requests(Shapes(api, version, cluster), path):
                         name = f"{api.name} v{version} {'.'.join(field.name for field in path)}, {description}"
                         outcome = costs.run(name, lambda frame=frame: cluster.send(frame))
-                        check(
-                            answered in (None, outcome != CLOSED),
-                            f"{name}: {outcome}, but it should be {'answered' if answered else 'refused'}",
-                        )
+                        check(not expected or (expected == CLOSED) == (outcome == CLOSED), f"{name}: {outcome}, but expected {expected}")
+                        if expected == REFUSED:
+                            equal(first_error(api, version, cluster.response), INVALID_REQUEST, name)
                         check(outcome == CLOSED or outcome < RESPONSE_MAX_BYTES, f"{name}: a response of {outcome} bytes")
 
 
@@ -364,27 +396,17 @@ def limits_are_named_and_leave_room_for_the_cluster(site):
     limit = SPARE_ENTRIES + 2 * (2 + 2 * 6)
     asked = cluster.succeed("OffsetFetch", 7, group_id="g", topics=[{"name": "first", "partition_indexes": list(range(limit - 1))}])
     equal(len(asked["topics"][0]["partitions"]), limit - 1, "partitions at the limit")
-    with contextlib.suppress(ConnectionError):
-        equal(Connection(cluster.broker.port).ask("OffsetFetch", 7, topics=[{"name": "first", "partition_indexes": [0] * limit}]), None)
+    cluster.succeed("ListGroups")  # all slots are loaded
+    for version in (1, 7):
+        refused = cluster.connection.ask("OffsetFetch", version, topics=[{"name": "first", "partition_indexes": [0] * limit}])
+        equal(errors(refused), {INVALID_REQUEST})
     eventually(lambda: f"has {limit + 1} array entries, and the limit is {limit}" in cluster.broker.log(), "the log names the limit")
     equal(cluster.send(header(APIS["Metadata"], 1) + bytes((16 << 20) + 1)), CLOSED, "a request above 16 MiB")
 
-    equal(
-        cluster.send(
-            Shapes(APIS["DeleteGroups"], 2, cluster).frame((), lambda _, values: values.update(groups_names=["x" * STRING_MAX] * 130))
-        ),
-        CLOSED,
-        "4 MiB of names",
-    )
-    equal(
-        cluster.send(
-            Shapes(APIS["DeleteRecords"], 2, cluster).frame(
-                (), lambda _, values: values["topics"][0].update(partitions=[{}] * (SPARE_WRITES + 7))
-            )
-        ),
-        CLOSED,
-        "more writes than partitions",
-    )
+    refused = cluster.connection.ask("Metadata", topics=[{"name": "x" * STRING_MAX}] * 130)
+    equal((len(refused["brokers"]), len(refused["topics"]), errors(refused)), (1, 130, {INVALID_REQUEST}), "4 MiB of names")
+    refused = cluster.connection.ask("DeleteRecords", topics=[{"name": "first", "partitions": [{}] * (SPARE_WRITES + 7)}])
+    equal(errors(refused), {INVALID_REQUEST}, "more writes than partitions")
 
     names = [topic_name(number) for number in range(250)]
     planned = cluster.connection.ask(
@@ -415,6 +437,20 @@ def limits_are_named_and_leave_room_for_the_cluster(site):
         [0, POLICY_VIOLATION],
         "topics that fit max.broker.partitions only one by one",
     )
+
+
+def limits_grow_with_groups_and_transactional_ids(site):
+    cluster = Cluster(site)
+    cluster.create_topics(["big"], PARTITIONS)
+    groups = [{"group_id": f"g{number}", "topics": [{"name": "big", "partition_indexes": range(PARTITIONS)}]} for number in range(260)]
+    for group in groups:
+        cluster.succeed("OffsetCommit", 9, group_id=group["group_id"], topics=[{"name": "big", "partitions": [{"committed_offset": 7}]}])
+    answer = cluster.connection.ask("OffsetFetch", 8, groups=groups)
+    equal([group["topics"][0]["partitions"][0]["committed_offset"] for group in answer["groups"]], [7] * len(groups))
+
+    cluster.succeed("InitProducerId", transactional_id="x", transaction_timeout_ms=1000)
+    without_ids = SPARE_ENTRIES + 2 * (1 + 2 * PARTITIONS)
+    equal(len(cluster.succeed("DescribeTransactions", transactional_ids=["x"] * (without_ids + 1))["transaction_states"]), 1)
 
 
 def a_pattern_of_ids_is_bounded_in_size_and_work(site):
@@ -455,6 +491,7 @@ if __name__ == "__main__":
             [
                 every_request_is_answered_or_refused,
                 limits_are_named_and_leave_room_for_the_cluster,
+                limits_grow_with_groups_and_transactional_ids,
                 a_pattern_of_ids_is_bounded_in_size_and_work,
                 abandoned_fetches_do_not_pile_up,
             ],

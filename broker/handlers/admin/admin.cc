@@ -27,7 +27,7 @@ void ServeBy(Dispatch* dispatch, VersionRange versions, Handler* handler, Method
 
 }  // namespace
 
-void Admin::Serve(Dispatch* dispatch) {
+void Admin::Serve(Dispatch* dispatch, CoordinatedCounts counts) {
   ServeBy<protocol::MetadataRequest>(dispatch, {0, 13}, &metadata, &Metadata::Handle);
   ServeBy<protocol::CreateTopicsRequest>(dispatch, {0, 7}, &topics, &Topics::Create);
   ServeBy<protocol::DeleteTopicsRequest>(dispatch, {0, 6}, &topics, &Topics::Delete);
@@ -52,7 +52,7 @@ void Admin::Serve(Dispatch* dispatch) {
   });
   ServeUnsupported(dispatch);
   ServeAcls(parts_, dispatch);
-  dispatch->SetGate(MakeRequestLimits(parts_.image, MakeAuthorization(parts_, dispatch)));
+  dispatch->SetGate(MakeRequestLimits(parts_.image, std::move(counts), MakeAuthorization(parts_, dispatch)));
 }
 
 }  // namespace synod::broker::handlers

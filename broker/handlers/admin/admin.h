@@ -10,6 +10,7 @@
 #include "broker/handlers/admin/topics/reassignment.h"
 #include "broker/handlers/admin/topics/topics.h"
 #include "broker/handlers/dispatch/dispatch.h"
+#include "broker/handlers/dispatch/request_allowance.h"
 #include "broker/handlers/metadata/admin_parts.h"
 #include "broker/handlers/metadata/image_waits.h"
 #include "broker/handlers/metadata/metadata.h"
@@ -29,7 +30,7 @@ class Admin {
   Admin(const Admin&) = delete;
 
   // Puts all of this into the table of handlers, which must not outlive it.
-  void Serve(Dispatch* dispatch);
+  void Serve(Dispatch* dispatch, CoordinatedCounts counts = {});
   // After every change of the image, once the parts that serve the data know of it: then answers go out that waited for
   // it.
   void OnImage(const cluster::ImageDelta& delta) {

@@ -1,62 +1,30 @@
 // Authorization of the APIs that change the cluster as a whole: leaders, replicas, ACLs, quotas and credentials.
-#include <set>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/authorization/admin_requests.h"
 #include "broker/handlers/authorization/authorization_rules.h"
+#include "broker/handlers/dispatch/request_failure.h"
 #include "broker/handlers/metadata/topic_partitions.h"
 
 namespace synod::broker::handlers {
 namespace {
-
-// ---- responses that fail every entry of a request ----
-
-protocol::CreateAclsResponse FailAll(const protocol::CreateAclsRequest& request, const EntryResult& why) {
-  protocol::CreateAclsResponse response;
-  response.results.assign(request.creations.size(), {why.code(), why.text()});
-  return response;
-}
-
-protocol::DeleteAclsResponse FailAll(const protocol::DeleteAclsRequest& request, const EntryResult& why) {
-  protocol::DeleteAclsResponse response;
-  response.filter_results.assign(request.filters.size(), {why.code(), why.text()});
-  return response;
-}
-
-protocol::AlterClientQuotasResponse FailAll(const protocol::AlterClientQuotasRequest& request, const EntryResult& why) {
-  protocol::AlterClientQuotasResponse response;
-  for (const auto& entry : request.entries) {
-    response.entries.push_back({why.code(), why.text()});
-    for (const auto& part : entry.entity)
-      response.entries.back().entity.push_back({part.entity_type, part.entity_name});
-  }
-  return response;
-}
-
-protocol::AlterUserScramCredentialsResponse FailAll(const protocol::AlterUserScramCredentialsRequest& request,
-                                                    const EntryResult& why) {
-  std::set<std::string> users;
-  for (const auto& deletion : request.deletions) users.insert(deletion.name);
-  for (const auto& upsertion : request.upsertions) users.insert(upsertion.name);
-  protocol::AlterUserScramCredentialsResponse response;
-  for (const std::string& user : users) response.results.push_back({user, why.code(), why.text()});
-  return response;
-}
 
 // Changes of who may do what. With an audit log they run only after it has recorded the attempt (A17); `audit` then
 // records the outcome.
 template <typename Request, typename Audit>
 void AuthorizeAdministration(Caller& caller, Call<Request>& call, AclOperation operation, Audit audit) {
   if (!caller.Require(operation, ResourceType::kCluster))
-    return call.respond(FailAll(call.request, {ErrorCode::kClusterAuthorizationFailed, kAuthorizationFailed}));
+    return call.respond(*RequestFailure::Of(call.request, call.info.version,
+                                            {ErrorCode::kClusterAuthorizationFailed, kAuthorizationFailed}));
   if (!caller.audits()) return Proceed(call);
   caller.AuditFirst([caller, audit, info = call.info, request = std::move(call.request), handler = call.handler,
                      respond = std::move(call.respond)](const absl::Status& status) mutable {
     if (!status.ok()) {
-      return respond(FailAll(request, {ErrorCode::kUnknownServerError,
-                                       absl::StrCat("refused because it cannot be audited: ", status.message())}));
+      return respond(*RequestFailure::Of(
+          request, info.version,
+          {ErrorCode::kUnknownServerError, absl::StrCat("refused because it cannot be audited: ", status.message())}));
     }
     Request consumed = request;
     handler(info, consumed,

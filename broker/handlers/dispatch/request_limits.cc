@@ -4,11 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/handlers/dispatch/request_failure.h"
 #include "broker/protocol/request_size.h"
 #include "coordinator/base/log.h"
 
@@ -16,12 +18,8 @@ namespace synod::broker::handlers {
 namespace {
 
 constexpr size_t kRequestStringBytesMax = 32'767;  // as in Kafka
-// The next four come on top of what the cluster has, so that a request about all of it always passes.
-constexpr size_t kSpareEntries = 50'000;
-constexpr size_t kSpareStringBytes = 4 << 20;
-constexpr size_t kSpareResources = 10'000;
-constexpr size_t kSpareWrites = 1000;
-constexpr size_t kGroupFiltersMax = 100;  // each is compared with every group
+// A refusal lists this many entries more than an answer may: about 50 MB of memory at worst.
+constexpr size_t kRefusedEntriesMax = 200'000;
 
 constexpr int32_t kFetchWaitMaxMs = 300'000;  // the most that librdkafka allows
 constexpr int32_t kShortFetchWaitMs = 500;    // the default of all clients
@@ -29,7 +27,6 @@ constexpr int32_t kShortFetchWaitMs = 500;    // the default of all clients
 constexpr size_t kWaitingEntriesMax = 250'000;
 constexpr size_t kEntriesOfWaitingFetch = 5;  // its own memory, in entries
 
-// Resources are the entries that cost far more than a partition: a write to the ensemble, or a list of all settings.
 template <typename Request>
 size_t CountResources(const Request& request) {
   using enum protocol::ApiKey;
@@ -49,7 +46,6 @@ size_t CountResources(const Request& request) {
   }
 }
 
-// The entries that each change a partition's log.
 template <typename Request>
 size_t CountWrites(const Request& request) {
   size_t writes = 0;
@@ -61,6 +57,16 @@ size_t CountWrites(const Request& request) {
     for (const auto& marker : request.markers) {
       for (const auto& topic : marker.topics) writes += topic.partition_indexes.size();
     }
+  }
+  return writes;
+}
+
+// These cost little, and a topic that was just deleted must not fail the records of the others.
+size_t CountUnknownWrites(const cluster::ClusterImage& image, const protocol::ProduceRequest& request) {
+  size_t writes = 0;
+  for (const auto& topic : request.topic_data) {
+    if ((topic.topic_id.empty() ? image.topic(topic.name) : image.topic(topic.topic_id, nullptr)) == nullptr)
+      writes += topic.partition_data.size();
   }
   return writes;
 }
@@ -102,8 +108,8 @@ class CountedEntries {
 
 class RequestLimits final : public Gate {
  public:
-  RequestLimits(const cluster::ClusterImage* image, std::unique_ptr<Gate> next)
-      : image_(image), next_(std::move(next)) {}
+  RequestLimits(const cluster::ClusterImage* image, CoordinatedCounts counts, std::unique_ptr<Gate> next)
+      : image_(image), counts_(std::move(counts)), next_(std::move(next)) {}
 
   void Pass(AnyCall* call) override {
     protocol::ForEachRequest([this, call]<typename Request>() {
@@ -116,9 +122,19 @@ class RequestLimits final : public Gate {
   void PassTyped(Call<Request>* call) {
     Request& request = call->request;
     const protocol::RequestSize size = protocol::SizeOf(request);
-    if (!Admits(*call, size, CountResources(request), CountWrites(request))) return;
-    if constexpr (Request::kKey == protocol::ApiKey::kListGroups) {
-      if (!IsWithin(*call, size.entries, kGroupFiltersMax, "filters")) return;
+    if (size.longest_string > kRequestStringBytesMax) {  // no client could decode a response that repeats it
+      return LogRefusal(*call, DescribeExcess(size.longest_string, kRequestStringBytesMax, "bytes in one string"));
+    }
+    RequestAmounts asked = {size.entries, size.string_bytes, CountResources(request), CountWrites(request)};
+    if constexpr (Request::kKey == protocol::ApiKey::kOffsetFetch) asked.groups = request.groups.size();
+    if constexpr (Request::kKey == protocol::ApiKey::kListGroups) asked.filters = size.entries;
+    if (FindExcess(asked, kSpareAmounts)) {
+      if constexpr (Request::kKey == protocol::ApiKey::kProduce) asked.writes -= CountUnknownWrites(*image_, request);
+      const RequestAllowance allowance = AllowanceFor(Request::kKey, *image_, counts_);
+      if (const std::optional<std::string> excess = FindExcess(asked, allowance.limits)) {
+        LogRefusal(*call, *excess);
+        return Refuse(call, {allowance.error, *excess}, allowance.limits.entries + kRefusedEntriesMax);
+      }
     }
     if constexpr (Request::kKey == protocol::ApiKey::kOffsetFetch) DropRepeats(&request);
     if constexpr (Request::kKey == protocol::ApiKey::kFetch) LimitWait(size.entries, call);
@@ -126,32 +142,27 @@ class RequestLimits final : public Gate {
     call->handler(call->info, request, std::move(call->respond));
   }
 
-  static bool IsWithin(const AnyCall& call, size_t amount, size_t limit, const char* what) {
-    if (amount <= limit) return true;
-    SLOG_WARN_LIMITED("refused {} from {} at {}: the request has {} {}, and the limit is {}; send less at a time",
-                      call.name, call.info.principal, call.info.client_host, amount, what, limit);
-    return false;
+  static void LogRefusal(const AnyCall& call, const std::string& why) {
+    SLOG_WARN_LIMITED("refused {} from {} at {}: {}", call.name, call.info.principal, call.info.client_host, why);
   }
 
-  bool Admits(const AnyCall& call, const protocol::RequestSize& size, size_t resources, size_t writes) const {
-    if (!IsWithin(call, size.longest_string, kRequestStringBytesMax, "bytes in one string")) return false;
-    if (size.entries <= kSpareEntries && size.string_bytes <= kSpareStringBytes && resources <= kSpareResources &&
-        writes <= kSpareWrites)
-      return true;
-    const size_t topics = image_->topics().size();
-    size_t partitions = 0;
-    size_t replicas = 0;
-    size_t name_bytes = 0;
-    for (const auto& [name, topic] : image_->topics()) {
-      partitions += topic.partitions.size();
-      name_bytes += name.size() * topic.partitions.size();
-      for (const cluster::PartitionInfo& partition : topic.partitions) replicas += partition.replicas.size();
+  template <typename Request>
+  static void Refuse(Call<Request>* call, const EntryResult& why, size_t max_entries) {
+    auto refusal = RequestFailure::Of(call->request, call->info.version, why, max_entries);
+    if (!refusal) return;
+    if constexpr (Request::kKey == protocol::ApiKey::kMetadata) {
+      // Clients ignore a response without brokers. Listing them needs no permission.
+      Request only_brokers;
+      only_brokers.topics.emplace();
+      call->handler(call->info, only_brokers,
+                    [topics = std::move(refusal->topics),
+                     respond = std::move(call->respond)](protocol::MetadataResponse response) mutable {
+                      response.topics = std::move(topics);
+                      respond(response);
+                    });
+    } else {
+      call->respond(*refusal);
     }
-    // Twice: a Fetch may add and forget every partition, and a reassignment may double the replicas.
-    return IsWithin(call, size.entries, kSpareEntries + 2 * (topics + partitions + replicas), "array entries") &&
-           IsWithin(call, size.string_bytes, kSpareStringBytes + 2 * name_bytes, "bytes in strings") &&
-           IsWithin(call, resources, kSpareResources + topics, "resources") &&
-           IsWithin(call, writes, kSpareWrites + partitions, "partitions to write to");
   }
 
   // A Fetch stays in memory until its wait is over, even if its connection has closed.
@@ -172,14 +183,16 @@ class RequestLimits final : public Gate {
   }
 
   const cluster::ClusterImage* const image_;
+  const CoordinatedCounts counts_;
   const std::unique_ptr<Gate> next_;
   const std::shared_ptr<size_t> waiting_entries_ = std::make_shared<size_t>(0);  // a fetch may outlive the gate
 };
 
 }  // namespace
 
-std::unique_ptr<Gate> MakeRequestLimits(const cluster::ClusterImage* image, std::unique_ptr<Gate> next) {
-  return std::make_unique<RequestLimits>(image, std::move(next));
+std::unique_ptr<Gate> MakeRequestLimits(const cluster::ClusterImage* image, CoordinatedCounts counts,
+                                        std::unique_ptr<Gate> next) {
+  return std::make_unique<RequestLimits>(image, std::move(counts), std::move(next));
 }
 
 }  // namespace synod::broker::handlers
