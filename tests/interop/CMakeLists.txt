@@ -34,7 +34,8 @@ synod_interop_test(kafka_cli 20 kafka/cli_test.py PROGRAMS synod-broker ${one_lo
 foreach(test faults groups ensemble transactions consumer_protocol)
   synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endforeach()
-if(SYNOD_LTO)  # only in `--long`: they wait for real session timeouts
+if(SYNOD_LTO)  # only in `--long`: they wait for real session timeouts, or start many JVMs
+  synod_interop_test(kafka_tools 60 kafka/tools_test.py PROGRAMS synod-broker INPUTS broker/protocol/messages.txt)
   synod_interop_test(kafka_link_streams 120 kafka/link_streams_test.py PROGRAMS synod-broker)
   synod_interop_test(kafka_timeouts 60 kafka/timeouts_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endif()

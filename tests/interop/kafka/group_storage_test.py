@@ -14,8 +14,8 @@ from tests.harness.kafka_requests import wait_for_coordinator
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.report import Report, check, equal, eventually
 from tests.harness.servers import page
+from tests.interop.kafka.offsets_topic_apis import OFFSETS, check_every_api
 
-OFFSETS = "__consumer_offsets"
 PARTITIONS = 200
 MEMORY_LIMIT_MB = 16
 POLICY_VIOLATION = 44
@@ -60,6 +60,10 @@ def a_monitor_finds_the_offsets_topic_and_reads_it_to_the_end(cluster):
     eventually(caught_up, "the monitor has read a partition that was empty", DEADLINE_SECONDS)
     equal(committed, {"a": 5, "b": 5, "c": 6})
     monitor.close()
+
+
+def every_api_answers_for_the_offsets_topic(cluster):
+    check_every_api(connect(cluster))
 
 
 def new_groups_are_refused_before_the_ensemble_is_full(cluster):
@@ -114,8 +118,8 @@ def main():
         cluster.up()
         topic = {"name": "t", "num_partitions": PARTITIONS, "replication_factor": 1}
         equal(errors(connect(cluster).ask("CreateTopics", topics=[topic], timeout_ms=DEADLINE_SECONDS * 1000)), set())
-        for test in (a_monitor_finds_the_offsets_topic_and_reads_it_to_the_end, new_groups_are_refused_before_the_ensemble_is_full,
-                     a_full_ensemble_still_elects_leaders_and_takes_existing_offsets):
+        for test in (a_monitor_finds_the_offsets_topic_and_reads_it_to_the_end, every_api_answers_for_the_offsets_topic,
+                     new_groups_are_refused_before_the_ensemble_is_full, a_full_ensemble_still_elects_leaders_and_takes_existing_offsets):
             report.run(test.__name__, test, cluster)
     finally:
         cluster.down()
