@@ -123,6 +123,13 @@ struct TopicInfo {
   std::vector<PartitionInfo> partitions;
   int32_t version = 0;    // data version of /brokers/topics/T
   bool deleting = false;  // /admin/delete_topics/T is there
+  // By the first of the partitions that were created together: none of them has had a lower leader epoch. Partitions
+  // that began with copied or restored records have no entry.
+  std::map<int32_t, LeaderEpoch> first_epochs = {};
+  LeaderEpoch FirstEpoch(int32_t partition) const {
+    auto after = first_epochs.upper_bound(partition);
+    return after == first_epochs.begin() ? LeaderEpoch(0) : (--after)->second;
+  }
   bool operator==(const TopicInfo&) const = default;
 };
 

@@ -66,9 +66,23 @@ absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<Brok
   return absl::OkStatus();
 }
 
+// A topic works without them, so an invalid entry is ignored.
+std::map<int32_t, LeaderEpoch> ReadFirstEpochs(const Parsed& json) {
+  std::map<int32_t, LeaderEpoch> epochs;
+  const Parsed* const list = Member(json, "first_epochs");
+  if (list == nullptr || !list->is_array()) return epochs;
+  for (const Parsed& pair : *list) {
+    int32_t partition = 0, epoch = 0;
+    if (pair.is_array() && pair.size() == 2 && ToInt32(pair[0], &partition) && ToInt32(pair[1], &epoch))
+      epochs[partition] = LeaderEpoch(epoch);
+  }
+  return epochs;
+}
+
 absl::StatusOr<TopicInfo> ReadAssignment(const Parsed& json, const TopicId& id) {
   TopicInfo topic;
   topic.id = id;
+  topic.first_epochs = ReadFirstEpochs(json);
   const Parsed* partitions = Member(json, "partitions");
   if (partitions == nullptr || !partitions->is_object() || partitions->empty())
     return Wrong("\"partitions\" is missing or invalid");
@@ -207,11 +221,14 @@ std::string EncodeTopic(const TopicInfo& topic) {
     if (!partition.adding.empty()) add(&adding, i, partition.adding);
     if (!partition.removing.empty()) add(&removing, i, partition.removing);
   }
-  return Text({{"version", 3},
+  Json json = {{"version", 3},
                {"topic_id", topic.id.ToString()},
                {"partitions", std::move(partitions)},
                {"adding_replicas", std::move(adding)},
-               {"removing_replicas", std::move(removing)}});
+               {"removing_replicas", std::move(removing)}};
+  for (const auto& [partition, epoch] : topic.first_epochs)
+    json["first_epochs"].push_back(Json::array({partition, epoch.value()}));
+  return Text(json);
 }
 
 absl::StatusOr<TopicInfo> DecodeTopic(std::string_view data) {

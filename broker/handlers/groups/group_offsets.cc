@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/dispatch/gathering.h"
 #include "broker/handlers/groups/commit_messages.h"
@@ -14,10 +15,19 @@
 namespace synod::broker::handlers {
 namespace {
 
+// Some tools always commit leader epoch 0, with which Kafka's partitions begin. Here a partition may begin higher, and
+// a consumer would take the end of an earlier epoch, offset 0, for a truncation. So it is given no epoch to validate.
+int32_t EpochToValidate(const cluster::ClusterImage& image, const std::string& name, int32_t partition, int32_t epoch) {
+  const cluster::TopicInfo* const topic = epoch < 0 ? nullptr : image.topic(name);
+  if (topic == nullptr || LeaderEpoch(epoch) >= topic->FirstEpoch(partition)) return epoch;
+  // A topic that was attached to a link gets the source's epochs.
+  return image.links().Following(topic->id) != nullptr ? epoch : kNoEpoch.value();
+}
+
 // The `topics` of an answer to OffsetFetch, of either shape. `asked` null: all that the group has.
 template <typename AnswerTopic, typename AskedTopic>
-std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::optional<std::vector<AskedTopic>>& asked,
-                                   bool stable) {
+std::vector<AnswerTopic> Committed(const cluster::ClusterImage& image, const group::Offsets& offsets,
+                                   const std::optional<std::vector<AskedTopic>>& asked, bool stable) {
   std::vector<AnswerTopic> topics;
   const auto add = [&](int32_t partition, const group::CommittedOffset* value) {
     auto& line = topics.back().partitions.emplace_back();
@@ -28,7 +38,8 @@ std::vector<AnswerTopic> Committed(const group::Offsets& offsets, const std::opt
     }
     // Nothing committed is no error.
     line.committed_offset = value == nullptr ? -1 : value->offset;
-    line.committed_leader_epoch = value == nullptr ? -1 : value->leader_epoch;
+    line.committed_leader_epoch =
+        value == nullptr ? -1 : EpochToValidate(image, topics.back().name, partition, value->leader_epoch);
     line.metadata = value == nullptr ? "" : value->metadata;
   };
   if (asked) {
@@ -55,7 +66,7 @@ std::vector<OffsetsOfTopic> CommittedById(
   if (asked) {
     for (auto& topic : *asked) cluster::ReadableTopic(image, topic.topic_id, &topic.name);
   }
-  std::vector<OffsetsOfTopic> topics = Committed<OffsetsOfTopic>(offsets, asked, stable);
+  std::vector<OffsetsOfTopic> topics = Committed<OffsetsOfTopic>(image, offsets, asked, stable);
   for (size_t i = 0; i < topics.size(); ++i) {
     topics[i].topic_id = asked ? (*asked)[i].topic_id : offsets.IdOf(topics[i].name);
     if (!topics[i].name.empty()) continue;
@@ -81,23 +92,23 @@ void GroupOffsets::Fetch(const RequestInfo& info, const protocol::OffsetFetchReq
                          Respond<protocol::OffsetFetchResponse> respond) {
   if (info.version >= 8) return FetchGroups(request, info.version >= kOffsetsByTopicId, std::move(respond));
   // A list without entries is nothing; version 1 knows no null, and asks for nothing either.
-  coordinator_->FetchOffsets(
-      request.group_id, [version = info.version, asked = request.topics, stable = request.require_stable,
-                         respond = std::move(respond)](ErrorCode error, const group::Offsets* offsets) mutable {
-        protocol::OffsetFetchResponse response;
-        if (offsets != nullptr) {
-          response.topics = Committed<protocol::OffsetFetchResponse::Topics>(*offsets, asked, stable);
-        } else if (version >= 2) {
-          response.error_code = Code(error);
-        } else if (asked) {
-          for (const auto& topic : *asked) {
-            response.topics.emplace_back().name = topic.name;
-            for (const int32_t partition : topic.partition_indexes)
-              response.topics.back().partitions.push_back({partition, -1, -1, "", Code(error)});
-          }
-        }
-        respond(response);
-      });
+  coordinator_->FetchOffsets(request.group_id, [image = image_, version = info.version, asked = request.topics,
+                                                stable = request.require_stable, respond = std::move(respond)](
+                                                   ErrorCode error, const group::Offsets* offsets) mutable {
+    protocol::OffsetFetchResponse response;
+    if (offsets != nullptr) {
+      response.topics = Committed<protocol::OffsetFetchResponse::Topics>(*image, *offsets, asked, stable);
+    } else if (version >= 2) {
+      response.error_code = Code(error);
+    } else if (asked) {
+      for (const auto& topic : *asked) {
+        response.topics.emplace_back().name = topic.name;
+        for (const int32_t partition : topic.partition_indexes)
+          response.topics.back().partitions.push_back({partition, -1, -1, "", Code(error)});
+      }
+    }
+    respond(response);
+  });
 }
 
 void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request, bool by_id,
@@ -119,7 +130,7 @@ void GroupOffsets::FetchGroups(const protocol::OffsetFetchRequest& request, bool
           out.error_code = Code(error);
           if (offsets != nullptr)
             out.topics = by_id ? CommittedById(*image, *offsets, asked, stable)
-                               : Committed<OffsetsOfTopic>(*offsets, asked, stable);
+                               : Committed<OffsetsOfTopic>(*image, *offsets, asked, stable);
           answer->Close();
         },
         std::move(fetcher));

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/link_image.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/znode_codec.h"
@@ -16,6 +17,14 @@ namespace {
 // Of the text of /brokers/topics/T, which is written as a whole: `"12345":[` and `1001,`, with room to spare.
 constexpr size_t kBytesOfPartition = 12;
 constexpr size_t kBytesOfReplica = 6;
+
+// For the partitions that are added next. The controller starts them at this floor, or at one that was raised since.
+void RecordFirstEpoch(const cluster::ClusterImage& image, cluster::TopicInfo* topic) {
+  if (image.links().Following(topic->id) != nullptr) return;  // they get the source's epochs
+  const auto next = static_cast<int32_t>(topic->partitions.size());
+  const LeaderEpoch floor = std::max(image.epoch_floor(), image.links().EpochFloor(topic->id));
+  if (floor != topic->FirstEpoch(next)) topic->first_epochs[next] = floor;
+}
 
 // Kafka avoids ids whose text begins with "-", which the tools take for an option.
 TopicId DrawId(Random* random) {
@@ -174,6 +183,7 @@ TopicPlan PlanTopic(const AdminParts& parts, const TopicWish& wish, PartitionBud
   plan.name = wish.name;
   plan.config = wish.config;
   plan.topic.id = DrawId(parts.random);
+  RecordFirstEpoch(*parts.image, &plan.topic);
   for (controller::Replicas& replicas : places) plan.topic.partitions.emplace_back().replicas = std::move(replicas);
   return plan;
 }
@@ -205,14 +215,17 @@ EntryResult GrowTopic(const AdminParts& parts, int32_t count,
   }
   if (EntryResult bad = PartitionBudget(parts).Take(static_cast<size_t>(more), factor); !bad.ok()) return bad;
   const std::vector<controller::Replicas> chosen = places ? *places : ChoosePlaces(parts, more, factor, existing);
+  RecordFirstEpoch(*parts.image, topic);
   for (const controller::Replicas& replicas : chosen) topic->partitions.emplace_back().replicas = replicas;
   return {};
 }
 
 std::vector<cluster::Write> CreationOf(const TopicPlan& plan) {
+  cluster::TopicInfo topic = plan.topic;
+  if (plan.linked.has_value()) topic.first_epochs.clear();  // its records keep the source's epochs
   // The settings may be there already, left by a topic whose end was cut short: they are not those of this one.
   std::vector<cluster::Write> writes = {
-      cluster::Write::Create(cluster::TopicPath(plan.name), cluster::EncodeTopic(plan.topic)),
+      cluster::Write::Create(cluster::TopicPath(plan.name), cluster::EncodeTopic(topic)),
       cluster::Write::Put(cluster::TopicConfigPath(plan.name),
                           cluster::EncodeConfig(cluster::ToStoredConfig(plan.config)))};
   if (plan.linked.has_value()) {

@@ -27,7 +27,7 @@ DIFFERENCES = [
                [r"Sasl\w+, plaintext: /error_code: 34, 33"]),
     Difference("The append time in the reply to a duplicate batch, with CreateTime", "the batch's timestamp", "-1, as in the first reply",
                [r"Produce, duplicate: .*/log_append_time_ms: \d+, -1"]),
-    Difference("The first leader epoch of a topic", "0", "above those of all deleted topics",
+    Difference("The first leader epoch of a topic", "0", "above those of all deleted topics; OffsetFetch leaves out a lower one",
                [r"\w+Topics, created again: /leader_epoch is 0: True, False"]),
     Difference("The topic id when a creation is only validated", "a random one", "none",
                [r"CreateTopics, validate only: .*/topic_id: another id, no id"]),

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/link_znodes.h"
 #include "tests/unit/broker/group/coordinator_harness.h"
 
 namespace synod::broker::handlers {
@@ -89,6 +90,43 @@ struct GroupHandlers : ::testing::Test {
   Groups groups{&cluster.brokers[1]->image, cluster.brokers[1]->groups.get()};
   Groups elsewhere{&cluster.brokers[2]->image, cluster.brokers[2]->groups.get()};
 };
+
+TEST_F(GroupHandlers, OffsetFetchLeavesOutALeaderEpochBelowThePartitionsFirst) {
+  const auto put = [&](const std::string& path, const std::string& data) {
+    auto write = cluster::Write::Put(path, data);
+    write.make_parents = true;
+    cluster.ensemble.Commit({write});
+    cluster.Run(absl::Milliseconds(50));
+  };
+  const auto epochs = [&](int16_t version) {
+    protocol::OffsetFetchRequest request;
+    request.group_id = request.groups.emplace_back().group_id = "g";
+    request.topics.reset();
+    request.groups[0].topics.reset();
+    const auto response = Call(&groups.offsets, &GroupOffsets::Fetch, version, request);
+    std::vector<int32_t> found;
+    const auto collect = [&found](const auto& topics) {
+      for (const auto& partition : topics.at(0).partitions) {
+        EXPECT_EQ(partition.committed_offset, 15);
+        found.push_back(partition.committed_leader_epoch);
+      }
+    };
+    version >= 8 ? collect(response.groups.at(0).topics) : collect(response.topics);
+    return found;
+  };
+  cluster::TopicInfo topic = *cluster.brokers[1]->image.topic("t");
+  topic.first_epochs[1] = LeaderEpoch(5);
+  put(cluster::TopicPath("t"), cluster::EncodeTopic(topic));
+  protocol::OffsetCommitRequest commit;
+  commit.group_id = "g";
+  commit.topics = {{"t", {{0, 15, 0}, {1, 15, 0}, {2, 15, 4}, {3, 15, 5}}}};
+  Call(&groups.offsets, &GroupOffsets::Commit, 6, commit);
+  for (int16_t version = 5; version <= 10; ++version)
+    EXPECT_THAT(epochs(version), ::testing::ElementsAre(0, -1, -1, 5)) << version;
+
+  put(cluster::LinkedTopicPath(topic.id), cluster::EncodeLinkedTopic({.link = "source", .name = "t"}));
+  EXPECT_THAT(epochs(9), ::testing::ElementsAre(0, 0, 4, 5)) << "copied epochs may be lower";
+}
 
 TEST_F(GroupHandlers, ClientsOfEveryVersionJoinAndLeave) {
   for (int16_t version = 0; version <= 9; ++version) {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "broker/handlers/metadata/live_leader.h"
+#include "broker/handlers/metadata/topic_plan.h"
 #include "tests/unit/broker/handlers/admin/admin_fixture.h"
 
 namespace synod::broker::handlers {
@@ -308,6 +309,31 @@ TEST_F(TopicsTest, PartitionsAreAddedBehindThoseThatThereAre) {
   EXPECT_TRUE(IsLed(broker().image, *topic("t")));
   EXPECT_EQ(Grow("t", 6, false, {{{3, 1}}}).error_code, 0);
   EXPECT_EQ(topic("t")->partitions[5].replicas, (std::vector<BrokerId>{BrokerId(3), BrokerId(1)}));
+}
+
+TEST_F(TopicsTest, TheFirstLeaderEpochOfCreatedAndAddedPartitionsIsRecorded) {
+  MustCreate("old", 2);
+  MustCreate("scratch");
+  ASSERT_EQ(Delete("scratch").error_code, 0);
+  MustCreate("new", 2);
+  ASSERT_EQ(Grow("old", 4).error_code, 0);
+  const LeaderEpoch floor = broker().image.epoch_floor();
+  ASSERT_GT(floor, LeaderEpoch(0));
+  EXPECT_EQ(topic("new")->FirstEpoch(0), floor);
+  EXPECT_EQ(topic("old")->FirstEpoch(1), LeaderEpoch(0));
+  EXPECT_EQ(topic("old")->FirstEpoch(2), floor);
+  EXPECT_EQ(topic("old")->FirstEpoch(3), floor);
+}
+
+TEST_F(TopicsTest, LinkedAndRestoredTopicsHaveNoFirstLeaderEpoch) {
+  TopicPlan plan;
+  plan.name = "t";
+  plan.topic.partitions.push_back({{BrokerId(1)}});
+  plan.topic.first_epochs[0] = LeaderEpoch(5);
+  plan.linked.emplace();
+  const cluster::Write assignment = CreationOf(plan).at(1);
+  ASSERT_EQ(assignment.path, cluster::TopicPath("t"));
+  EXPECT_TRUE(cluster::DecodeAssignment(assignment.data)->first_epochs.empty());
 }
 
 TEST_F(TopicsTest, ErrorsOfMorePartitions) {
