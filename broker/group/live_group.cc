@@ -88,21 +88,6 @@ bool TakesCopy(const Offsets& offsets, const std::string& topic, const Commit::P
 
 std::string UserOrAnonymous(const std::string& principal) { return principal.empty() ? access::kAnonymous : principal; }
 
-uint64_t BytesOfFacts(const MemberFacts& facts) {
-  uint64_t bytes = kZnodeBytes + facts.identity.member_id.size() + facts.identity.instance_id.value_or("").size() +
-                   facts.client_id.size() + facts.assignment.size();
-  for (const Protocol& protocol : facts.protocols) bytes += protocol.name.size() + protocol.metadata.size();
-  return bytes;
-}
-
-uint64_t BytesOfRecord(const MemberRecord& member) {
-  constexpr uint64_t kGrantBytes = 4;
-  uint64_t bytes = BytesOfFacts(member.facts) + member.rack.size() + member.subscription.regex.size() +
-                   kGrantBytes * (member.assigned.size() + member.revoking.size());
-  for (const std::string& topic : member.subscription.topics) bytes += topic.size() + sizeof(TopicId);
-  return bytes;
-}
-
 }  // namespace
 
 LiveGroup::LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim claim, StoredGroup stored)
@@ -142,13 +127,7 @@ absl::Status LiveGroup::Admit(const std::string& principal) {
 uint64_t LiveGroup::StoredBytes() const {
   if (!exists()) return 0;
   // The group's znode, its state, and the parent of its offsets.
-  uint64_t bytes = 3 * kZnodeBytes + name_.size() + offsets_.StoredBytes();
-  if (classic() != nullptr) {
-    for (const auto& [id, member] : classic()->members().by_id()) bytes += BytesOfFacts(member.facts);
-  } else {
-    for (const auto& [number, member] : consumer()->roster().all()) bytes += BytesOfRecord(member);
-  }
-  return bytes;
+  return 3 * kZnodeBytes + name_.size() + offsets_.StoredBytes() + members_.StoredBytes();
 }
 
 void LiveGroup::Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes) {
@@ -354,7 +333,14 @@ struct LiveGroup::OpenRemoval {
   std::vector<TopicPartition> partitions;
   std::vector<ErrorCode> errors;
   RemovalReply reply;
-  int32_t open = 0;  // steps
+  int32_t open = 0;                      // steps
+  ErrorCode failure = ErrorCode::kNone;  // of any step
+};
+
+struct LiveGroup::StagedRemoval {
+  size_t index = 0;                // in OpenRemoval::partitions
+  bool committed = false;          // a committed offset is removed
+  std::vector<int64_t> producers;  // whose pending offsets are removed
 };
 
 void LiveGroup::RemoveOffsets(std::vector<TopicPartition> partitions, RemovalReply reply) {
@@ -377,29 +363,49 @@ void LiveGroup::RemoveOffsets(std::vector<TopicPartition> partitions, RemovalRep
 void LiveGroup::Remove(OpenRemoval removal) {
   auto open = std::make_shared<OpenRemoval>(std::move(removal));
   std::vector<cluster::Write> writes;
-  std::vector<size_t> step;  // indexes of its partitions
+  size_t bytes = 0;
+  std::vector<StagedRemoval> step;
+  // A step without writes is sent too: a former owner of the slot does not know what there is to remove.
   const auto send = [&] {
-    if (writes.empty()) return;
+    if (step.empty()) return;
     ++open->open;
     const size_t nodes = writes.size();
     Write(
         std::exchange(writes, {}),
-        [this, open, step = std::exchange(step, {})](ErrorCode error) {
-          for (const size_t i : step) {
-            open->errors[i] = error;
-            offsets_.SettleRemoval(open->partitions[i], error == ErrorCode::kNone);
-            if (error == ErrorCode::kNone) Notify({open->partitions[i]});
-          }
-          if (--open->open == 0 && open->reply) open->reply(ErrorCode::kNone, open->errors);
-        },
+        [this, open, step = std::exchange(step, {})](ErrorCode error) { SettleRemoval(open.get(), step, error); },
         nodes);
+    bytes = 0;
   };
   for (size_t i = 0; i < open->partitions.size(); ++i) {
-    if (open->errors[i] == ErrorCode::kNone && offsets_.StageRemoval(open->partitions[i], &writes)) step.push_back(i);
-    if (writes.size() + 2 > slots::WriteQueue::kMaxWrites) send();
+    if (open->errors[i] != ErrorCode::kNone) continue;
+    const TopicPartition& partition = open->partitions[i];
+    size_t next = writes.size();
+    step.push_back(
+        {i, offsets_.StageRemoval(partition, &writes), offsets_.pending().ProducersUpTo(partition, INT64_MAX)});
+    for (const int64_t producer_id : step.back().producers)
+      writes.push_back(offsets_.pending().Remove(partition, producer_id));
+    for (; next < writes.size(); ++next) bytes += writes[next].path.size();
+    if (writes.size() > kStepWrites || bytes > kStepBytes) send();
   }
   send();
   if (open->open == 0 && open->reply) open->reply(ErrorCode::kNone, open->errors);
+}
+
+void LiveGroup::SettleRemoval(OpenRemoval* open, const std::vector<StagedRemoval>& step, ErrorCode error) {
+  if (error == ErrorCode::kUnknownServerError) error = Doubt("its znodes were changed by another writer");
+  const bool done = error == ErrorCode::kNone;
+  if (!done) open->failure = error;
+  for (const StagedRemoval& staged : step) {
+    const TopicPartition& partition = open->partitions[staged.index];
+    for (const int64_t producer_id : staged.producers) offsets_.pending().SettleRemoval(partition, producer_id, done);
+    if (!staged.committed) continue;
+    offsets_.SettleRemoval(partition, done);
+    if (done) Notify({partition});
+  }
+  if (--open->open > 0 || !open->reply) return;
+  // Clients retry a coordinator's error only if it is that of the whole request.
+  if (open->failure != ErrorCode::kNone) open->errors.clear();
+  open->reply(open->failure, open->errors);
 }
 
 void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {

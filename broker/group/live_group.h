@@ -36,8 +36,8 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   void CommitOffsets(Commit commit, CommitReply reply);
   // See GroupCoordinator. Errors: as WriteQueue.
   void EndTransaction(TransactionKey transaction, bool commit, absl::AnyInvocable<void(ErrorCode)> reply);
-  // Errors of a partition: kGroupSubscribedToTopic, kUnknownTopicOrPartition, and as WriteQueue. kNonEmptyGroup at the
-  // top: its members are no consumers, and what they use is not known.
+  // Also removes the offsets that open transactions have sent. Errors of a partition: kGroupSubscribedToTopic,
+  // kUnknownTopicOrPartition. Of the request: as WriteQueue, and kNonEmptyGroup if its members are not consumers.
   using RemovalReply = absl::AnyInvocable<void(ErrorCode, const std::vector<ErrorCode>&)>;
   void RemoveOffsets(std::vector<TopicPartition> partitions, RemovalReply reply);
   // The group and all it committed. kNonEmptyGroup, also with pending offsets; as WriteQueue.
@@ -82,6 +82,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
  private:
   struct OpenCommit;
   struct OpenRemoval;
+  struct StagedRemoval;
 
   // Counts the write as open until `done` ran, and keeps this alive.
   void Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes = 0);
@@ -94,6 +95,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
                    std::vector<cluster::Write>* writes);
   void SettleCommit(OpenCommit* open, int32_t step, ErrorCode error);
   void Remove(OpenRemoval removal);
+  void SettleRemoval(OpenRemoval* open, const std::vector<StagedRemoval>& step, ErrorCode error);
   ErrorCode Doubt(const char* cause);
 
   const GroupWorld* const world_;

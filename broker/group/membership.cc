@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/group/budget.h"
 #include "broker/group/consumer/classic_members.h"
 #include "broker/group/consumer/conversion.h"
 #include "coordinator/base/check.h"
@@ -34,6 +35,21 @@ absl::AnyInvocable<void(Answer)> Later(Executor* executor, absl::AnyInvocable<vo
   return [executor, reply = std::move(reply)](Answer answer) mutable {
     executor->Post([reply = std::move(reply), answer = std::move(answer)]() mutable { reply(std::move(answer)); });
   };
+}
+
+uint64_t BytesOfFacts(const MemberFacts& facts) {
+  uint64_t bytes = kZnodeBytes + facts.identity.member_id.size() + facts.identity.instance_id.value_or("").size() +
+                   facts.client_id.size() + facts.assignment.size();
+  for (const Protocol& protocol : facts.protocols) bytes += protocol.name.size() + protocol.metadata.size();
+  return bytes;
+}
+
+uint64_t BytesOfRecord(const MemberRecord& member) {
+  constexpr uint64_t kGrantBytes = 4;
+  uint64_t bytes = BytesOfFacts(member.facts) + member.rack.size() + member.subscription.regex.size() +
+                   kGrantBytes * (member.assigned.size() + member.revoking.size());
+  for (const std::string& topic : member.subscription.topics) bytes += topic.size() + sizeof(TopicId);
+  return bytes;
 }
 
 }  // namespace
@@ -351,6 +367,16 @@ void Membership::AwaitSlice() {
     if (consumer_) consumer_->AssignIfDue(now());
     Settle();
   }));
+}
+
+uint64_t Membership::StoredBytes() const {
+  uint64_t bytes = 0;
+  if (classic() != nullptr) {
+    for (const auto& [id, member] : classic()->members().by_id()) bytes += BytesOfFacts(member.facts);
+  } else {
+    for (const auto& [number, member] : consumer()->roster().all()) bytes += BytesOfRecord(member);
+  }
+  return bytes;
 }
 
 void Membership::CheckInvariants(bool writing) const {

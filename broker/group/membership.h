@@ -67,6 +67,8 @@ class Membership {
   int64_t empty_since_ms() const { return empty_since_ms_; }
   // nullopt: it cannot be told.
   std::optional<std::set<std::string>> SubscribedTopics() const;
+  // An estimate of the ensemble's memory for the members. Visits each of them.
+  uint64_t StoredBytes() const;
 
   // `writing`: the owner has a write that is not answered yet.
   void CheckInvariants(bool writing) const;

@@ -1,5 +1,5 @@
 // The offsets that unfinished transactions have sent to one group. Each is a znode of its own, which is deleted in the
-// same write that commits it or a later offset of its partition.
+// same write that commits it or a later offset of its partition, or that deletes the partition's offset.
 #pragma once
 
 #include <cstddef>

@@ -120,7 +120,10 @@ absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group) {
   SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome,
                          brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
                                           [&](auto& to) { return kafka::DeleteGroup(to, group); }));
-  return BrokerStatus(outcome.error_code, "group " + group);
+  absl::Status status = BrokerStatus(outcome.error_code, "group " + group);
+  if (outcome.error_code != Code(broker::ErrorCode::kNonEmptyGroup)) return status;
+  return {status.code(),
+          "group " + group + " is not empty: stop its members, and let transactions that have sent it offsets end"};
 }
 
 }  // namespace synod::cli
