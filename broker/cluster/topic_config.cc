@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
+#include "broker/cluster/tuning_keys.h"
 #include "broker/model/record_batch.h"
 
 namespace synod::broker::cluster {
@@ -185,11 +186,8 @@ std::optional<std::string> ProblemOfBrokerConfig(const ConfigText& config) {
 std::vector<std::string> WithoutEffect(const ConfigText& config) {
   std::vector<std::string> notes;
   for (const auto& [name, value] : config) {
-    const TopicSetting* setting = FindTopicSetting(name);
-    if (setting == nullptr) setting = FindTopicSettingOfBroker(name);
-    if (setting != nullptr && setting->effect == SettingEffect::kNone) {
-      notes.push_back(absl::StrCat(name, " has no effect: ", setting->reason));
-    }
+    const std::string reason = WhyWithoutEffect(name);
+    if (!reason.empty()) notes.push_back(absl::StrCat(name, " has no effect: ", reason));
   }
   return notes;
 }

@@ -37,8 +37,8 @@ TopicSetting Choice(absl::string_view name, ConfigType type, absl::string_view d
 
 // A row that has no effect, or one value only.
 TopicSetting Idle(SettingEffect effect, absl::string_view name, ConfigType type, absl::string_view default_value,
-                  absl::string_view broker_key, absl::string_view documentation, absl::string_view reason) {
-  TopicSetting row{name, type, default_value, broker_key, documentation};
+                  absl::string_view broker_key, absl::string_view reason) {
+  TopicSetting row{name, type, default_value, broker_key, effect == kFixed ? "Only the default is accepted." : ""};
   if (type == kInt || type == kLong) row.min = 0;
   row.effect = effect;
   row.reason = reason;
@@ -68,7 +68,6 @@ std::vector<TopicSetting> Cleanup() {
       Number("retention.ms", kLong, "604800000", "log.retention.ms", &TopicSettings::retention_ms, {-1, kAny},
              "A segment is deleted when its newest record is older than this; -1: no limit."),
       Idle(kNone, "file.delete.delay.ms", kLong, "60000", "log.segment.delete.delay.ms",
-           "No effect: files are deleted immediately.",
            "segment files are deleted immediately; reads in progress can finish"),
   };
 }
@@ -85,11 +84,9 @@ std::vector<TopicSetting> Segments() {
              "A segment is closed this long after its first record."),
       Number("segment.jitter.ms", kLong, "0", "log.roll.jitter.ms", &TopicSettings::segment_jitter_ms, {0, kAny},
              "A segment is closed up to this much earlier than segment.ms, so that not all are closed at once."),
-      Idle(kNone, "preallocate", kBoolean, "false", "log.preallocate", "No effect: files grow as they are written.",
-           "segment files grow as they are written"),
-      Idle(kNone, "flush.messages", kLong, kMaxLong, "log.flush.interval.messages",
-           "No effect: every record is synced.", kSynced),
-      Idle(kNone, "flush.ms", kLong, kMaxLong, "log.flush.interval.ms", "No effect: every record is synced.", kSynced),
+      Idle(kNone, "preallocate", kBoolean, "false", "log.preallocate", "segment files grow as they are written"),
+      Idle(kNone, "flush.messages", kLong, kMaxLong, "log.flush.interval.messages", kSynced),
+      Idle(kNone, "flush.ms", kLong, kMaxLong, "log.flush.interval.ms", kSynced),
   };
 }
 
@@ -138,24 +135,22 @@ std::vector<TopicSetting> Compression() {
 
 // Settings of features that are not offered, accepted as by a Kafka broker that has them switched off.
 std::vector<TopicSetting> AbsentFeatures() {
-  constexpr absl::string_view kUntiered = "No effect: tiered storage is not supported.";
   const auto limit = [&](absl::string_view name, absl::string_view default_value, absl::string_view broker_key,
                          double min) {
-    TopicSetting row = Idle(kNone, name, kLong, default_value, broker_key, kUntiered, kNoTiers);
+    TopicSetting row = Idle(kNone, name, kLong, default_value, broker_key, kNoTiers);
     row.min = min;
     return row;
   };
   return {
-      Idle(kFixed, "remote.storage.enable", kBoolean, "false", "", "Must be false.", kNoTiers),
-      Idle(kNone, "remote.log.copy.disable", kBoolean, "false", "", kUntiered, kNoTiers),
-      Idle(kNone, "remote.log.delete.on.disable", kBoolean, "false", "", kUntiered, kNoTiers),
+      Idle(kFixed, "remote.storage.enable", kBoolean, "false", "", kNoTiers),
+      Idle(kNone, "remote.log.copy.disable", kBoolean, "false", "", kNoTiers),
+      Idle(kNone, "remote.log.delete.on.disable", kBoolean, "false", "", kNoTiers),
       limit("local.retention.bytes", "-2", "log.local.retention.bytes", -2),
       limit("local.retention.ms", "-2", "log.local.retention.ms", -2),
       limit("remote.copy.lag.bytes", "-1", "log.remote.copy.lag.bytes", -1),
       limit("remote.copy.lag.ms", "0", "log.remote.copy.lag.ms", -1),
-      Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "",
-           "No effect: share groups are not supported.", "share groups are not supported"),
-      Idle(kNone, "message.downconversion.enable", kBoolean, "false", "", "No effect: batches are never converted.",
+      Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "", "share groups are not supported"),
+      Idle(kNone, "message.downconversion.enable", kBoolean, "false", "",
            "batches are never converted to an older format"),
   };
 }

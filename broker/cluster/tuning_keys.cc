@@ -1,7 +1,6 @@
 #include "broker/cluster/tuning_keys.h"
 
 #include <cstdint>
-#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -9,27 +8,45 @@
 namespace synod::broker::cluster {
 namespace {
 
-constexpr std::pair<std::string_view, ConfigType> kTuningKeys[] = {
-    {"background.threads", ConfigType::kInt},
-    {"log.cleaner.backoff.ms", ConfigType::kLong},
-    {"log.cleaner.dedupe.buffer.size", ConfigType::kLong},
-    {"log.cleaner.io.buffer.load.factor", ConfigType::kDouble},
-    {"log.cleaner.io.buffer.size", ConfigType::kInt},
-    {"log.cleaner.io.max.bytes.per.second", ConfigType::kDouble},
-    {"log.cleaner.threads", ConfigType::kInt},
-    {"num.io.threads", ConfigType::kInt},
-    {"num.network.threads", ConfigType::kInt},
-    {"num.recovery.threads.per.data.dir", ConfigType::kInt},
-    {"num.replica.fetchers", ConfigType::kInt},
+struct TuningKey {
+  std::string_view name;
+  ConfigType type;
+  const char* reason;
+};
+
+constexpr char kOnlyFromFile[] = "brokers read it only from server.properties";
+constexpr char kFixedCleaner[] = "the log cleaner's threads, memory and rate are not configurable";
+
+constexpr TuningKey kTuningKeys[] = {
+    {"background.threads", ConfigType::kInt, "brokers have no pool of background threads"},
+    {"log.cleaner.backoff.ms", ConfigType::kLong, kOnlyFromFile},
+    {"log.cleaner.dedupe.buffer.size", ConfigType::kLong, kFixedCleaner},
+    {"log.cleaner.io.buffer.load.factor", ConfigType::kDouble, kFixedCleaner},
+    {"log.cleaner.io.buffer.size", ConfigType::kInt, kFixedCleaner},
+    {"log.cleaner.io.max.bytes.per.second", ConfigType::kDouble, kFixedCleaner},
+    {"log.cleaner.threads", ConfigType::kInt, kFixedCleaner},
+    {"num.io.threads", ConfigType::kInt, kOnlyFromFile},
+    {"num.network.threads", ConfigType::kInt, kOnlyFromFile},
+    {"num.recovery.threads.per.data.dir", ConfigType::kInt, "logs are recovered one at a time"},
+    {"num.replica.fetchers", ConfigType::kInt, kOnlyFromFile},
 };
 
 }  // namespace
 
 std::optional<ConfigType> TuningKeyType(std::string_view key) {
-  for (const auto& [name, type] : kTuningKeys) {
+  for (const auto& [name, type, reason] : kTuningKeys) {
     if (name == key) return type;
   }
   return std::nullopt;
+}
+
+std::string WhyWithoutEffect(const std::string& key) {
+  for (const TuningKey& row : kTuningKeys) {
+    if (row.name == key) return row.reason;
+  }
+  const TopicSetting* setting = FindTopicSetting(key);
+  if (setting == nullptr) setting = FindTopicSettingOfBroker(key);
+  return setting != nullptr && setting->effect == SettingEffect::kNone ? std::string(setting->reason) : "";
 }
 
 std::optional<std::string> ProblemOfTuningValue(const std::string& key, const std::string& value) {

@@ -106,6 +106,9 @@ def settings_have_units_and_names_are_checked(state):
     for words in (2, "--remove-config", "log.rol.ms"), (2, "-c", "log.rol.ms=1"), (9,), (1, "-c", "broker.id=5"), (1, "--log-level", "x"):
         state.synod("broker", "config", *words, code=1)
     has(state.synod("broker", "config", 1, "-c", "num.io.threads=9").stderr, "no effect")
+    has(state.synod("broker", "config", 1).stdout, "9 (no effect)")
+    has(state.synod("topic", "alter", "units", "-c", "flush.ms=5").stderr, "flush.ms has no effect")
+    eventually(lambda: "5 (no effect)" in state.synod("topic", "describe", "units").stdout, "the value is marked", SECONDS)
     state.synod("broker", "config", 3, "--log-level", "warn")
     has(state.brokers[2].page("/log/level"), "warn")
 
@@ -177,6 +180,7 @@ def the_console_changes_topics_groups_and_brokers(state):
     browser.wait(lambda: len(browser.rows("Partitions")) == 2, "the new partition")
     browser.click("link", "Settings")
     browser.see("604800000 (7 days)")
+    browser.see("No effect: segment files grow as they are written")
     change(browser, "Edit retention.ms", "Save", "2592000 (43 min)", Value="2592000")
     browser.open(state.server, "/ui/group", name="readers")
     change(browser, "Delete group", "Delete group", "committed offsets", Type="readers")

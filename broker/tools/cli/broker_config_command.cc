@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/throttle_settings.h"
+#include "broker/cluster/topic_config.h"
 #include "broker/cluster/tuning_keys.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
@@ -44,14 +45,13 @@ int PrintBrokerConfig(Environment& env, const BrokerConfigOptions& o, const kafk
                                : setting.is_own     ? "this broker"
                                : setting.is_default ? "default"
                                                     : "file";
-    rows.push_back({name, setting.secret ? "(hidden)" : SettingText(name, setting.value.value_or("")), source,
-                    setting.read_only ? "no" : "yes"});
+    rows.push_back({name, DescribedSettingText(name, setting), source,
+                    setting.read_only || broker::cluster::TuningKeyType(name).has_value() ? "no" : "yes"});
     if (!env.settings.json) continue;
-    env.io.out << JsonText({{"name", name},
-                            {"value", DataJson(setting.value)},
-                            {"source", source},
-                            {"read_only", setting.read_only}})
-               << "\n";
+    JsonValue json = {
+        {"name", name}, {"value", DataJson(setting.value)}, {"source", source}, {"read_only", setting.read_only}};
+    if (!setting.no_effect.empty()) json["no_effect"] = setting.no_effect;
+    env.io.out << JsonText(json) << "\n";
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
@@ -64,7 +64,7 @@ absl::Status CheckRemovedNames(BrokerConnections& brokers, int32_t asked, const 
   if (names.empty()) return absl::OkStatus();
   SYNOD_ASSIGN_OR_RETURN(const kafka::Settings known, SettingsOfBroker(brokers, asked, absl::StrCat(asked)));
   for (const std::string& name : names) {
-    if (known.contains(name) && known.at(name).read_only)
+    if (known.contains(name) && known.at(name).read_only && !broker::cluster::TuningKeyType(name).has_value())
       return absl::FailedPreconditionError(name + " cannot change while a broker runs; edit server.properties");
     if (known.contains(name) || broker::cluster::IsThrottleRate(name)) continue;
     return absl::FailedPreconditionError(absl::StrCat("--remove-config ", name, ": no such config is set; ",
@@ -100,10 +100,7 @@ int ConfigureBroker(Environment& env, const BrokerConfigOptions& o) {
                                    : "Altered " + o.Subject())
              << std::endl;
   for (const std::string& line : BareNumbersExplained(o.settings)) env.Notice(line);
-  for (const auto& [name, value] : *settings) {
-    if (broker::cluster::TuningKeyType(name).has_value())
-      env.Notice(name + " has no effect while a broker runs; set it in server.properties");
-  }
+  for (const std::string& line : broker::cluster::WithoutEffect(*settings)) env.Notice(line);
   return kExitOk;
 }
 

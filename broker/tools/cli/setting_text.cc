@@ -96,4 +96,10 @@ std::string SettingText(const std::string& name, const std::string& value) {
   return meaning.empty() ? value : absl::StrCat(value, " (", meaning, ")");
 }
 
+std::string DescribedSettingText(const std::string& name, const kafka::Setting& setting) {
+  if (setting.secret) return "(hidden)";
+  const std::string value = setting.value.value_or("");
+  return setting.no_effect.empty() ? SettingText(name, value) : value + " (no effect)";
+}
+
 }  // namespace synod::cli

@@ -21,5 +21,7 @@ std::vector<std::string> BareNumbersExplained(const std::vector<std::string>& te
 
 // "604800000 (7d)", "1073741824 (1.0 GiB)", or only the value.
 std::string SettingText(const std::string& name, const std::string& value);
+// The same, or "9 (no effect)".
+std::string DescribedSettingText(const std::string& name, const kafka::Setting& setting);
 
 }  // namespace synod::cli

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/cluster/topic_config.h"
 #include "broker/cluster/topic_setting_table.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/broker_access.h"
@@ -59,13 +60,14 @@ int Create(Environment& env, const TopicOptions& o) {
   if (!settings.ok()) return env.UsageError(std::string(settings.status().message()));
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
-  const kafka::NewTopic topic{o.name, o.partitions, static_cast<int16_t>(o.replication_factor), *std::move(settings)};
+  const kafka::NewTopic topic{o.name, o.partitions, static_cast<int16_t>(o.replication_factor), *settings};
   const absl::Status created = ChangeTopic(
       *access.brokers, o.name, [&](auto& to) { return kafka::CreateTopic(to, topic, access.brokers->timeout_ms()); });
   if (o.if_absent && absl::IsAlreadyExists(created)) return Done(env, o.name, "Kept " + o.name, "created", false);
   if (!created.ok()) return FailChange(env, created, o.name);
   const int code = Done(env, o.name, "Created " + o.name, "created");
   for (const std::string& line : BareNumbersExplained(o.settings)) env.Notice(line);
+  for (const std::string& line : broker::cluster::WithoutEffect(*settings)) env.Notice(line);
   if (o.replication_factor <= 1 && !env.settings.json) WarnOfOneReplica(env, *access.brokers, o.name);
   return code;
 }
@@ -136,7 +138,11 @@ std::string DescriptionJson(const std::string& name, const kafka::Topic& topic, 
   }
   JsonValue values = JsonValue::object();
   for (const auto& [key, setting] : settings) values[key] = setting.value.value_or("");
-  return JsonText({{"topic", name}, {"partitions", partitions}, {"settings", values}});
+  JsonValue json = {{"topic", name}, {"partitions", partitions}, {"settings", values}};
+  for (const auto& [key, setting] : settings) {
+    if (!setting.no_effect.empty()) json["no_effect"][key] = setting.no_effect;
+  }
+  return JsonText(json);
 }
 
 int Describe(Environment& env, const TopicOptions& o) {
@@ -171,7 +177,7 @@ int Describe(Environment& env, const TopicOptions& o) {
   env.io.out << AlignedTable(rows);
   rows = {{"SETTING", "VALUE", "SET FOR"}};
   for (const auto& [key, setting] : *settings)
-    rows.push_back({key, SettingText(key, setting.value.value_or("")),
+    rows.push_back({key, DescribedSettingText(key, setting),
                     setting.is_own       ? "this topic"
                     : setting.is_default ? ""
                                          : "all topics"});
@@ -246,6 +252,7 @@ int Alter(Environment& env, const TopicOptions& o) {
     });
     if (!replaced.ok()) return FailChange(env, replaced, o.name);
     for (const std::string& line : BareNumbersExplained(o.settings)) env.Notice(line);
+    for (const std::string& line : broker::cluster::WithoutEffect(*settings)) env.Notice(line);
   }
   if (o.partitions >= 0) {
     const absl::Status added = ChangeTopic(*access.brokers, o.name, [&](auto& to) {

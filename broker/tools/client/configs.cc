@@ -4,6 +4,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "broker/cluster/tuning_keys.h"
 #include "broker/tools/client/call.h"
 
 namespace synod::kafka {
@@ -11,6 +13,11 @@ namespace {
 
 constexpr auto kTopicResource = static_cast<int8_t>(ConfigResource::kTopic);
 constexpr int8_t kTopicSource = 1, kBrokerSource = 2, kAllBrokersSource = 3, kDefaultSource = 5;
+
+std::string NoEffectReason(absl::string_view documentation) {
+  if (!absl::ConsumePrefix(&documentation, broker::cluster::kNoEffectPrefix)) return "";
+  return std::string(absl::StripSuffix(documentation, "."));
+}
 
 DescribedSettings SettingsInResult(const broker::protocol::DescribeConfigsResponse::Results& result, int8_t own) {
   DescribedSettings found{{result.error_code, result.error_message.value_or("")}, {}};
@@ -20,7 +27,8 @@ DescribedSettings SettingsInResult(const broker::protocol::DescribeConfigsRespon
                                    config.config_source == own,
                                    config.config_source == kAllBrokersSource,
                                    config.read_only,
-                                   config.is_sensitive};
+                                   config.is_sensitive,
+                                   NoEffectReason(config.documentation.value_or(""))};
   return found;
 }
 
@@ -30,6 +38,7 @@ absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, 
                                                    const std::string& name) {
   broker::protocol::DescribeConfigsRequest request;
   request.resources.push_back({static_cast<int8_t>(type), name, std::nullopt});
+  request.include_documentation = true;
   SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   SYNOD_RETURN_IF_ERROR(CheckOneResult(response.results.size()));
   const int8_t own = type == ConfigResource::kTopic ? kTopicSource : name.empty() ? kAllBrokersSource : kBrokerSource;
@@ -44,6 +53,7 @@ absl::StatusOr<std::map<std::string, DescribedSettings>> DescribeTopicSettings(K
   for (const std::string& topic : topics) {
     if (requests.empty() || requests.back().resources.size() == kTopicsPerRequest) requests.emplace_back();
     requests.back().resources.push_back({kTopicResource, topic, std::nullopt});
+    requests.back().include_documentation = topics.size() == 1;  // several kilobytes for each topic
     found[topic].outcome = {Code(broker::ErrorCode::kUnknownServerError), "the broker's response left it out"};
   }
   const auto take = [&found](size_t, const broker::protocol::DescribeConfigsResponse& response) {

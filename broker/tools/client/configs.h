@@ -20,6 +20,8 @@ struct Setting {
   bool is_shared = false;   // set dynamically for all brokers
   bool read_only = false;
   bool secret = false;  // brokers withhold its value
+  // Why the broker ignores this value. Empty if it does not, or if several topics were described at once.
+  std::string no_effect = {};
 };
 using Settings = std::map<std::string, Setting>;
 using SettingValues = std::map<std::string, std::string>;

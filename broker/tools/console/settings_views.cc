@@ -45,6 +45,7 @@ absl::StatusOr<Json> BrokerSettingsView(Cluster& cluster, std::optional<int32_t>
                                : setting.is_own  ? "this broker"
                                                  : stored},
                     {"read_only", setting.read_only || broker::cluster::TuningKeyType(name).has_value()}});
+    if (!setting.no_effect.empty()) list.back()["no_effect"] = setting.no_effect;
   }
   return Json{{"settings", std::move(list)}};
 }

@@ -221,11 +221,13 @@ absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name) {
                           {"end_offset", OrNull(OffsetOf(details->end, key))},
                           {"size_bytes", OrNull(sizes->Of(key, partition.leader))}});
   }
-  for (const auto& [key, setting] : details->settings)
+  for (const auto& [key, setting] : details->settings) {
     settings.push_back({{"name", key},
                         {"value", OrNull(setting.value)},
                         {"is_default", setting.is_default},
                         {"is_own", setting.is_own}});
+    if (!setting.no_effect.empty()) settings.back()["no_effect"] = setting.no_effect;
+  }
   return Json{{"name", name}, {"partitions", std::move(partitions)}, {"settings", std::move(settings)}};
 }
 

@@ -958,6 +958,7 @@ components:
         value: {type: [string, "null"]}
         is_default: {type: boolean}
         is_own: {type: boolean, description: It is set for this topic}
+        no_effect: {type: string, description: Why brokers ignore this value; absent if it is in force}
     SettingChanges: {type: object, additionalProperties: {type: [string, "null"]}, description: By name; null restores the default}
     Done: {type: object, properties: {}}
     TimedOffsets:
@@ -1170,6 +1171,7 @@ components:
         value: {type: [string, "null"], description: Null if it is a secret}
         source: {type: string, enum: [this broker, all brokers, file, default]}
         read_only: {type: boolean, description: A change needs a restart}
+        no_effect: {type: string, description: Why brokers ignore this value; absent if it is in force}
     KafkaAcls:
       type: object
       required: [enabled, acls, complete]

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "broker/cluster/config_text.h"
 #include "broker/cluster/group_settings.h"
 #include "broker/cluster/link_image.h"
@@ -29,6 +30,27 @@ using cluster::ConfigSource;
 using cluster::SettingEffect;
 using cluster::TopicSetting;
 
+bool IsDynamic(const ConfigLayer& layer) { return layer.source < ConfigSource::kFile; }
+
+// Empty: the value is in force.
+std::string WhyIgnored(const TopicSetting& setting, const ConfigLayer& layer) {
+  if (setting.effect == SettingEffect::kNone) return std::string(setting.reason);
+  if (!IsDynamic(layer)) return "";
+  if (cluster::TuningKeyType(layer.name)) return cluster::WhyWithoutEffect(layer.name);
+  // Brokers skip an invalid value that was written directly to the znode. Secrets are strings, which are never invalid.
+  return cluster::ProblemOfValue(setting, layer.name, layer.value).value_or("");
+}
+
+// The value keeps its dynamic source: programs read back what they have set, and older versions of kafka-configs delete
+// only keys that have that source. That tool prints synonyms but no documentation, so the reason is in both.
+void MarkIfIgnored(const TopicSetting& setting, const ConfigLayer& layer, DescribedConfig* config) {
+  const std::string reason = WhyIgnored(setting, layer);
+  if (reason.empty()) return;
+  config->documentation = absl::StrCat(cluster::kNoEffectPrefix, reason, ".");
+  if (IsDynamic(layer))
+    config->synonyms.push_back({"synod.no.effect", reason, static_cast<int8_t>(ConfigSource::kDefault)});
+}
+
 DescribedConfig Describe(const TopicSetting& setting, absl::string_view name, const std::vector<ConfigLayer>& layers) {
   DescribedConfig out;
   out.name = std::string(name);
@@ -36,13 +58,15 @@ DescribedConfig Describe(const TopicSetting& setting, absl::string_view name, co
   out.config_source = static_cast<int8_t>(layers.front().source);
   out.is_default = layers.front().source == ConfigSource::kDefault;
   out.config_type = static_cast<int8_t>(setting.type);
-  out.documentation = std::string(setting.documentation);
+  out.documentation.reset();
+  if (!setting.documentation.empty()) out.documentation = std::string(setting.documentation);
   for (const ConfigLayer& layer : layers) {
     auto& synonym = out.synonyms.emplace_back();
     synonym.name = layer.name;
     synonym.value = cluster::NormalizedValue(setting.type, layer.value);
     synonym.source = static_cast<int8_t>(layer.source);
   }
+  MarkIfIgnored(setting, layers.front(), &out);
   return out;
 }
 
@@ -87,8 +111,8 @@ class OwnSettings {
     for (const auto& [name, entry] : entries_) {
       const std::optional<ProcessKey> key = ProcessKey::Parse(name);
       DescribedConfig& config = out->emplace_back(Describe({name, entry.type}, name, entry.layers));
-      config.read_only = !key.has_value() && !cluster::TuningKeyType(name).has_value();
-      config.documentation.reset();
+      // The dynamic value of a tuning key can be removed, but only the file changes the one in force.
+      config.read_only = !key.has_value() && !IsDynamic(entry.layers.front());
       config.is_sensitive = entry.secret || (key && key->kind == ProcessKey::Kind::kSecret);
       if (!config.is_sensitive) continue;
       config.config_type = kPasswordType;

@@ -15,7 +15,6 @@
 #include "broker/cluster/link_rules.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/stored_config.h"
-#include "broker/cluster/tuning_keys.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/admin/configs/config_view.h"
@@ -312,10 +311,6 @@ void Configs::Write(const ConfigResource& resource, const ConfigText& config, in
     if (written.result != cluster::WriteResult::kDone) return Alter(resource, false, std::move(edit), std::move(done));
     for (const std::string& note : cluster::WithoutEffect(config)) {
       SLOG_WARN_LIMITED("{} {}: {}", resource.is_topic() ? "topic" : "broker", resource.name, note);
-    }
-    for (const auto& [key, value] : config) {
-      if (!cluster::TuningKeyType(key)) continue;
-      SLOG_WARN_LIMITED("{} has no effect as a dynamic setting; brokers read it only from server.properties", key);
     }
     const auto is_seen = [this, resource, zxid = written.zxid] { return parts_.image->zxid() >= zxid; };
     parts_.waits->EndWhen("", is_seen, std::move(done));

@@ -22,7 +22,7 @@ export function BrokerSettings({ id }: { id: number }): JSX.Element {
   };
   const columns: Column<Schemas["BrokerSetting"]>[] = [
     { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
-    { title: "Value", value: ({ value }) => value, cell: (row) => <span class="setting"><SettingValue name={row.name} value={row.value} /> {!row.read_only && edit(row)}</span> },
+    { title: "Value", value: ({ value }) => value, cell: (row) => <span class="setting"><SettingValue name={row.name} value={row.value} noEffect={row.no_effect} /> {!row.read_only && edit(row)}</span> },
     { title: "Source", value: ({ source }) => source, cell: ({ source }) => (source === "default" ? <span class="muted">default</span> : <Badge tone="accent">{source}</Badge>) },
   ];
   return (

@@ -93,9 +93,9 @@ function Settings({ topic, onChanged }: { topic: Schemas["Topic"]; onChanged: ()
     { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
     {
       title: "Value", value: ({ value }) => value,
-      cell: ({ name, value, is_own }) => (
+      cell: ({ name, value, is_own, no_effect }) => (
         <span class="setting">
-          <SettingValue name={name} value={value} />{" "}
+          <SettingValue name={name} value={value} noEffect={no_effect} />{" "}
           <EditSetting name={name} value={value} owner={["Topic", topic.name]} removal={is_own ? "Use the brokers' default" : undefined}
             save={(body) => send("post", "/topic/settings", { name: topic.name }, body).then(onChanged)} />
         </span>

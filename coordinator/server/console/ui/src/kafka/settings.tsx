@@ -23,10 +23,10 @@ export function withoutUnit(name: string, typed: string): string {
   return String([...value.matchAll(/(\d+) ?(ms|[wdhms])/g)].reduce((sum, [, count = "", unit = ""]) => sum + BigInt(count) * BigInt(MILLISECONDS[unit] ?? 0), 0n));
 }
 
-export function SettingValue({ name, value }: { name: string; value: string | null }): JSX.Element {
+export function SettingValue({ name, value, noEffect }: { name: string; value: string | null; noEffect?: string | undefined }): JSX.Element {
   const number = /^\d{4,15}$/.test(value ?? "") ? Number(value) : undefined;
   const meaning = number === undefined ? undefined : isTime(name) ? format.duration(number) : isSize(name) ? format.bytes(number) : undefined;
-  return <><code><Text value={value ?? "–"} /></code>{meaning && <span class="muted"> ({meaning})</span>}</>;
+  return <><code><Text value={value ?? "–"} /></code>{meaning && <span class="muted"> ({meaning})</span>}{noEffect && <span class="muted"> No effect: <Text value={noEffect} /></span>}</>;
 }
 
 /** Whether the change lets brokers delete records that they keep now. */

@@ -29,7 +29,7 @@ class ConfigsTest : public AdminTest {
                      int16_t version = 4, int32_t at = 1) {
     protocol::DescribeConfigsRequest request;
     request.resources.push_back({type, name, std::move(keys)});
-    request.include_synonyms = true;
+    request.include_synonyms = request.include_documentation = true;
     return Ask(broker(at).admin.configs, &Configs::Describe, request, version).results.at(0);
   }
   Described::Configs DescribeOne(int8_t type, const std::string& name, const std::string& key) {
@@ -269,6 +269,34 @@ TEST_F(ConfigsTest, TuningKeysAreStoredAndDoNotBlockOtherSettings) {
   for (const char* bad : {"-1", "many", "", "1.5", "4294967296"})
     EXPECT_EQ(ChangeIt(kBroker, "1", {{"num.io.threads", kSet, bad}}), Code(ErrorCode::kInvalidRequest)) << bad;
   EXPECT_EQ(ChangeIt(kTopic, "t", {{"num.io.threads", kSet, "9"}}), Code(ErrorCode::kInvalidConfig));
+}
+
+TEST_F(ConfigsTest, ExactlyTheDynamicValuesWithoutEffectAreMarked) {
+  const auto marked = [this](int8_t type, const std::string& name) {
+    std::vector<std::string> keys;
+    for (const auto& config : Describe(type, name).configs) {
+      if (config.synonyms.back().name != "synod.no.effect") continue;
+      EXPECT_EQ(config.documentation, "No effect: " + config.synonyms.back().value.value_or("") + ".");
+      keys.push_back(config.name);
+    }
+    return keys;
+  };
+  using ::testing::ElementsAre;
+  MustCreate("t", 1, 1, {{"flush.ms", "5"}, {"retention.ms", "-1"}});
+  ASSERT_EQ(Replace(kBroker, "", {{"num.io.threads", "9"}, {"log.preallocate", "true"}, {"log.roll.ms", "9"}}), 0);
+  ASSERT_EQ(Replace(kBroker, "1", {{"log.cleaner.backoff.ms", "9"}, {"leader.replication.throttled.rate", "9"}}), 0);
+  EXPECT_THAT(marked(kTopic, "t"), ElementsAre("flush.ms", "preallocate"));
+  EXPECT_THAT(marked(kBroker, ""), ElementsAre("log.preallocate", "num.io.threads"));
+  EXPECT_THAT(marked(kBroker, "1"), ElementsAre("log.cleaner.backoff.ms", "log.preallocate", "num.io.threads"));
+
+  Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"retention.ms", "a week"}}));
+  Put(cluster::BrokerConfigPath("1"), cluster::EncodeConfig({{"max.connections", "-5"}}));
+  ASSERT_EQ(Replace(kBroker, "", {}), 0);
+  EXPECT_THAT(marked(kTopic, "t"), ElementsAre("retention.ms"));
+  EXPECT_THAT(marked(kBroker, "1"), ElementsAre("max.connections"));
+  const auto backoff = DescribeOne(kBroker, "1", "log.cleaner.backoff.ms");
+  EXPECT_TRUE(backoff.read_only) << "only the file changes it";
+  EXPECT_EQ(backoff.documentation, std::nullopt) << "the file's value is in force";
 }
 
 TEST_F(ConfigsTest, ABrokerTellsItsOwnSettingsOnly) {
