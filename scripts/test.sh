@@ -60,6 +60,7 @@ fetch_and_build() {
 }
 ((${#trees[@]} == 0)) || phase "clients from Maven, npm and PyPI, and the programs" fetch_and_build "${trees[0]}"
 [[ $mode != --long ]] || phase "moto from PyPI" env SYNOD_BUILD_DIR="$root/build/lto" /usr/bin/python3 -B -m tests.harness.moto_server
+[[ $mode != --long ]] || phase "Flink from Maven" env SYNOD_BUILD_DIR="$root/build/lto" /usr/bin/python3 -B -m tests.harness.flink
 for tree in "${trees[@]:1}"; do
   phase "clients for build/$tree" fetch "$tree"
 done

@@ -36,6 +36,7 @@ foreach(test faults groups ensemble transactions consumer_protocol)
 endforeach()
 if(SYNOD_LTO)  # only in `--long`: they wait for real session timeouts, or start many JVMs
   synod_interop_test(kafka_tools 60 kafka/tools_test.py PROGRAMS synod-broker INPUTS broker/protocol/messages.txt)
+  synod_interop_test(kafka_flink 150 kafka/flink_test.py PROGRAMS synod-broker)
   synod_interop_test(kafka_link_streams 120 kafka/link_streams_test.py PROGRAMS synod-broker)
   synod_interop_test(kafka_timeouts 60 kafka/timeouts_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endif()
