@@ -110,7 +110,7 @@ void Requests::CheckOwner(const std::set<int32_t>& slots, absl::AnyInvocable<voi
 
 bool Requests::Intercept(const handlers::RequestInfo& info, FetchRequest* request,
                          handlers::Respond<FetchResponse>* respond) {
-  if (request->session_epoch > 0) return true;  // only followers have sessions
+  if (request->session_epoch > 0) return true;  // no session includes this topic
   auto partitions = TakePartitions(
       *parts_.image, &request->topics, &FetchRequest::Topics::Partitions::partition, [](const auto& topic) {
         return topic.topic == cluster::kOffsetsTopic || topic.topic_id == cluster::OffsetsTopic().id;

@@ -65,6 +65,7 @@ def cases(broker):
         ("AlterPartitionReassignments", move(None), NO_REASSIGNMENT_IN_PROGRESS),
         ("AlterConfigs", change, INVALID_REQUEST),
         ("IncrementalAlterConfigs", change, INVALID_REQUEST),
+        ("IncrementalAlterConfigs", config, 0),
         ("CreateTopics", {"topics": [named | {"num_partitions": 1, "replication_factor": 1}]}, TOPIC_ALREADY_EXISTS),
         ("CreatePartitions", {"topics": [named | {"count": 51}], **wait}, INVALID_REQUEST),
         ("DeleteTopics", {"topic_names": [OFFSETS], "topics": [named], **wait}, INVALID_REQUEST),

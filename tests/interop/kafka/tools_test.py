@@ -85,7 +85,7 @@ def test_a_plan_may_keep_the_offsets_topic_but_not_move_it(cluster):
     current = next(line for line in plans.splitlines() if line.startswith("{"))
     file.write_text(current, encoding="utf-8")
     assert "Successfully started" in run(cluster, REASSIGN, f"--execute --reassignment-json-file {file}")
-    assert f"{OFFSETS}-49 is completed" in run(cluster, REASSIGN, f"--verify --preserve-throttles --reassignment-json-file {file}")
+    assert f"{OFFSETS}-49 is completed" in run(cluster, REASSIGN, f"--verify --reassignment-json-file {file}")
     file.write_text(current.replace('"replicas":[1]', '"replicas":[2]'), encoding="utf-8")
     assert "read-only view" in run(cluster, REASSIGN, f"--execute --reassignment-json-file {file}", succeeds=False)
 

@@ -256,8 +256,11 @@ void Configs::AlterAll(const Request& request, Respond<typename Request::Respons
 
 void Configs::Alter(const ConfigResource& resource, bool validate_only, Edit edit, Done done) {
   if (resource.type == ConfigResource::Type::kLogger) return done(AlterLogger(edit, validate_only));
-  if (resource.is_topic() && cluster::ReadableTopic(*parts_.image, resource.name) == &cluster::OffsetsTopic())
+  if (resource.is_topic() && cluster::ReadableTopic(*parts_.image, resource.name) == &cluster::OffsetsTopic()) {
+    // kafka-reassign-partitions --verify removes the throttles of every topic in its plan.
+    if (ConfigText own; edit(&own).ok() && own.empty()) return done({});
     return done({ErrorCode::kInvalidRequest, "__consumer_offsets is a read-only view, so its settings cannot change"});
+  }
   parts_.store->Read({resource.Path()}, [this, resource, validate_only, edit = std::move(edit),
                                          done = std::move(done)](const cluster::Store::Values& values) mutable {
     if (!values) return done({ErrorCode::kRequestTimedOut, "the ensemble did not respond"});
