@@ -1,4 +1,4 @@
-// Puts the result of a compaction in place of its source segments, together with the log's next checkpoint (B40).
+// Puts the result of a compaction in place of its source segments, together with the log's next checkpoint (B38).
 #pragma once
 
 #include <cstddef>

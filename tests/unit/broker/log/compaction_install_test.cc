@@ -1,4 +1,4 @@
-// B40: a compaction is installed without a sync on the loop, whatever happens to the log or the machine meanwhile.
+// B38: a compaction is installed without a sync on the loop, whatever happens to the log or the machine meanwhile.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -111,7 +111,7 @@ class PendingInstall {
   uint64_t loop_syncs_before_ = 0;
 };
 
-TEST(InstallingACompaction, B40TheLoopWaitsForNoSyncAndAReplayLeavesTheResultAlone) {
+TEST(InstallingACompaction, B38TheLoopWaitsForNoSyncAndAReplayLeavesTheResultAlone) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     PendingInstall install(seed);
     while (install.Step()) install.Check();
@@ -149,7 +149,7 @@ bool InstallSurvives(uint64_t seed, bool sync, std::optional<sim::Fault> fault, 
   return met;
 }
 
-TEST(InstallingACompaction, B40EveryCallMayFailOrBeTheLast) {
+TEST(InstallingACompaction, B38EveryCallMayFailOrBeTheLast) {
   for (uint64_t seed = 1; seed <= SearchShare(16U); ++seed) {
     for (const bool sync : {false, true}) {
       for (const auto fault : {std::optional<sim::Fault>(), {sim::Fault::kIo}, {sim::Fault::kNoSpace}}) {
@@ -162,7 +162,7 @@ TEST(InstallingACompaction, B40EveryCallMayFailOrBeTheLast) {
   }
 }
 
-TEST(InstallingACompaction, B40TheLogMayChangeAtEveryStep) {
+TEST(InstallingACompaction, B38TheLogMayChangeAtEveryStep) {
   const std::function<absl::Status(PendingInstall&)> changes[] = {
       [](PendingInstall& install) {
         for (int i = 0; i < 10; ++i) install.Put(absl::StrCat("more", i), "v");
