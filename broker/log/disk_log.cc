@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/client_batch.h"
 #include "broker/log/invariant.h"
+#include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
@@ -54,7 +55,9 @@ absl::StatusOr<bool> DiskLog::CompactionReaches(int64_t offset) {
   // A transaction leaves no batch to be found if it had only tombstones, and they have expired.
   if (segments_[segments_.Locate(offset)].first_open_offset < purged_offset()) return true;
   SYNOD_ASSIGN_OR_RETURN(const LogState truncated, truncator_.StateTruncatedTo(offset));
-  return std::min(truncated.end_offset, truncated.transactions.first_open_offset()) < compacted;
+  if (std::min(truncated.end_offset, truncated.transactions.first_open_offset()) < compacted) return true;
+  // The other cluster may have committed a transaction whose batches were removed here as aborted.
+  return MayUndoAbortFromBelow(directory_.file_system(), directory_.path(), state(), truncated, compacted);
 }
 
 absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {

@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/model/transaction_marker.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -72,6 +75,31 @@ absl::Status CutTransactions(storage::FileSystem* file_system, const std::string
     table.CutFrom(end, replay);
     return absl::OkStatus();
   }
+}
+
+absl::StatusOr<bool> MayUndoAbortFromBelow(storage::FileSystem* file_system, const std::string& directory,
+                                           const LogState& state, const LogState& truncated, int64_t offset) {
+  absl::flat_hash_set<int64_t> ended;  // producers with a marker after the truncation point
+  for (size_t i = 0; i < state.segments.size(); ++i) {
+    if (state.EndOf(i) <= truncated.end_offset) continue;
+    const Segment& segment = state.segments[i];
+    SYNOD_ASSIGN_OR_RETURN(
+        const std::unique_ptr<storage::File> file,
+        file_system->Open(absl::StrCat(directory, "/", segment.LogName()), storage::OpenMode::kRead));
+    const uint64_t kept_bytes = i < truncated.segments.size() ? truncated.segments[i].bytes : 0;
+    BatchScanner scanner(file.get(), kept_bytes, segment.bytes, BatchScanner::Depth::kHeaders);
+    while (scanner.Next()) {
+      const int64_t producer = scanner.header().producer_id;
+      if (!scanner.header().control() || !ended.insert(producer).second) continue;
+      if (truncated.transactions.LastMarker(producer).value_or(StoredMarker()).offset + 1 >= offset) continue;
+      BatchScanner whole(file.get(), scanner.position(), scanner.next_position(), BatchScanner::Depth::kWhole);
+      const std::optional<TransactionMarker> marker = whole.Next() ? DecodeMarker(whole.batch()) : std::nullopt;
+      if (!marker.has_value() || !marker->commit) return true;
+    }
+    if (absl::IsDataLoss(scanner.status())) return true;
+    SYNOD_RETURN_IF_ERROR(scanner.status());
+  }
+  return false;
 }
 
 absl::Status RebuildAbortedIndex(storage::FileSystem* file_system, const std::string& directory, LogState* state) {

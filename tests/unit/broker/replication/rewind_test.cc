@@ -176,6 +176,32 @@ TEST(RewindTest, CompactionReachesACutThatLeavesItsTransactionOpen) {
   EXPECT_FALSE(harness.log->CompactionReaches(23).value());
 }
 
+TEST(RewindTest, CompactionReachesACutThatUndoesTheAbortOfRemovedBatches) {
+  log::TransactionHarness leader;
+  leader.settings.compact = true;
+  leader.settings.segment_bytes = 500;
+  leader.settings.min_cleanable_dirty_ratio = 0;
+  leader.Open();
+  leader.Plain("k");
+  leader.Send(1, "k");
+  leader.Plain("filler", 20);
+  leader.Abort(1);
+  leader.Send(1, "k");
+  leader.Abort(1);
+  leader.Replicate();
+  ASSERT_TRUE(leader.TryCompact(25).ok());
+  ASSERT_FALSE(leader.Holds(1));
+  ASSERT_LE(leader.log->compacted_offset(), 22);
+  log::TransactionHarness follower;
+  follower.Open();
+  ASSERT_TRUE(follower.log->SetRewindState(leader.log->rewind_state()).ok());
+  ASSERT_TRUE(follower.log->AppendAsFollower(leader.Read(0), log::kNow).ok());
+  for (log::PartitionLog* const log : {leader.log.get(), follower.log.get()}) {
+    EXPECT_TRUE(log->CompactionReaches(22).value());
+    EXPECT_FALSE(log->CompactionReaches(23).value());
+  }
+}
+
 TEST(RewindTest, ALongOutageAloneDoesNotMakeAPartitionStale) {
   cluster::ComparedLogs logs{.end = {LeaderEpoch(1), 12},
                              .source_start = 0,
