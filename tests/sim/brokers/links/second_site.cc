@@ -90,6 +90,7 @@ void SecondSite::Start() {
   StartProducer();
   faults_.Begin();
   CutSites();
+  if (parts_.seed % 3 == 0) SlowDownLine();
   if (source_loses()) return;
   ResetGroup();
   // A restore of the source can raise its epochs above those that the copy has used for itself.
@@ -114,7 +115,8 @@ void SecondSite::CutSites() {
     if (calm_) return;
     CutSites();
     wire_faults_.cut_one_in = random_.OneIn(3) ? random_.Between(5, 50) : 0;
-    wire_faults_.rate = random_.OneIn(4) ? random_.Between(2000, 20'000) : SIZE_MAX;
+    if (parts_.world->now() >= slow_until_)
+      wire_faults_.rate = random_.OneIn(4) ? random_.Between(2000, 20'000) : SIZE_MAX;
     SetPaused(random_.OneIn(8));
     if (random_.OneIn(2)) return;
     ++(*parts_.counts)["cuts between the sites"];
@@ -123,6 +125,16 @@ void SecondSite::CutSites() {
         parts_.source_network->Block(kSecondSiteNodes + here->id(), there->id());
     }
     parts_.world->At(absl::Milliseconds(random_.Between(100, 3000)), [this] { parts_.source_network->HealAll(); });
+  });
+}
+
+// For twice the timeout of a fetch, and so much that a few batches outlast that timeout. The seed's number selects the
+// runs, so that their share does not depend on the random schedule.
+void SecondSite::SlowDownLine() {
+  parts_.world->At(absl::Milliseconds(random_.Between(500, 4000)), [this] {
+    if (calm_) return;
+    wire_faults_.rate = random_.Between(200, 600);
+    slow_until_ = parts_.world->now() + absl::Seconds(6);
   });
 }
 

@@ -52,6 +52,7 @@ class SecondSite {
   using Edit = std::function<void(broker::cluster::LinkedTopic*)>;
   void StartProducer();
   void CutSites();
+  void SlowDownLine();
   void SetPaused(bool paused);
   void ResetGroup();
   void KeepTombstones();
@@ -88,7 +89,7 @@ class SecondSite {
   KafkaClient source_tool_;
   std::unique_ptr<SimProducer> expiring_producer_;
   std::vector<std::unique_ptr<SimProducer>> producers_;  // the last is waiting or writing
-  absl::Duration quiet_at_;
+  absl::Duration quiet_at_, slow_until_;
   bool calm_ = false, promoted_ = false, attached_ = false;
 };
 

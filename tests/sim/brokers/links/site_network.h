@@ -19,7 +19,7 @@ class SiteNetwork final : public broker::protocol::SourceNetwork {
     uint64_t cut = 0;
     absl::Duration round_trip = absl::ZeroDuration();
     size_t rate = SIZE_MAX;  // bytes a second of each response
-    uint64_t slow = 0;       // responses that arrived in several steps
+    uint64_t slow = 0;       // responses that took longer than their timeout, which measures silence
   };
   SiteNetwork(BrokerNetwork* network, NodeNumber self, Executor* loop, Faults* faults)
       : calls_(network, self, loop), loop_(loop), faults_(*faults) {}
@@ -34,15 +34,16 @@ class SiteNetwork final : public broker::protocol::SourceNetwork {
     std::string frame;
     encode(id, &frame);
     // Like the brokers' other timeouts, it is shorter here.
-    calls_.Exchange(address.host.at(1) - '0', id, std::move(frame), timeout / 10,
-                    [this, broker, done = std::move(done)](auto answer) mutable {
-                      if (!answer.ok()) return done(answer, nullptr);
-                      if (faults_.cut_one_in != 0 && faults_.random.OneIn(faults_.cut_one_in)) {
-                        ++faults_.cut;
-                        answer = answer->substr(0, faults_.random.Below(answer->size()));
-                      }
-                      Carry({broker, std::string(*answer), answer->size(), std::move(done)}, faults_.round_trip);
-                    });
+    calls_.Exchange(
+        address.host.at(1) - '0', id, std::move(frame), timeout / 10,
+        [this, broker, timeout, done = std::move(done)](auto answer) mutable {
+          if (!answer.ok()) return done(answer, nullptr);
+          if (faults_.cut_one_in != 0 && faults_.random.OneIn(faults_.cut_one_in)) {
+            ++faults_.cut;
+            answer = answer->substr(0, faults_.random.Below(answer->size()));
+          }
+          Carry({broker, std::string(*answer), answer->size(), timeout / 10, std::move(done)}, faults_.round_trip);
+        });
   }
 
   bool Receives(const std::string&, broker::BrokerId broker) const override {
@@ -55,12 +56,14 @@ class SiteNetwork final : public broker::protocol::SourceNetwork {
     broker::BrokerId broker;
     std::string bytes;
     size_t missing = 0;
+    absl::Duration timeout;  // what is left of it
     Take done;
     bool begun = false;
   };
 
   // The rate may change while a response is under way.
   void Carry(Response response, absl::Duration delay) {
+    response.timeout -= delay;
     loop_->PostAfter(delay, scope_.Bind([this, response = std::move(response)]() mutable {
       if (const size_t step = faults_.rate / kStepsPerSecond; response.missing > step) {
         response.missing -= step;
@@ -68,7 +71,7 @@ class SiteNetwork final : public broker::protocol::SourceNetwork {
         return Carry(std::move(response), absl::Seconds(1) / kStepsPerSecond);
       }
       arriving_[response.broker] -= response.begun ? 1 : 0;
-      faults_.slow += response.begun ? 1 : 0;
+      faults_.slow += response.timeout < absl::ZeroDuration() ? 1 : 0;
       response.done(std::string_view(response.bytes), nullptr);
     }));
   }
