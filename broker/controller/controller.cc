@@ -26,7 +26,7 @@ struct Controller::Term {
         states(&mandate, parts.image, &index, parts.options, parts.clock, events),
         recoveries(&mandate, parts.image, parts.options, parts.clock, events),
         deletion(&mandate, parts.image, parts.options, parts.clock),
-        reassignments(&mandate, parts.image, events),
+        reassignments(&mandate, parts.image, parts.options, events),
         elections(&mandate, parts.image, &states),
         slots(&mandate, parts.image),
         features(&mandate, parts.image),

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/log_comparison.h"
+#include "broker/cluster/topic_config.h"
 
 namespace synod::broker::controller {
 
@@ -195,23 +197,53 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   return next;
 }
 
-std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, const Brokers& brokers) {
+std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, const Brokers& brokers,
+                                                const TopicSettings& settings) {
+  std::vector<BrokerId> offline_new, missing, stopping;  // all of the target
+  bool copying = false;
+  int32_t in_sync_now = 0;
+  int32_t in_sync_after = 0;
+  for (const BrokerId id : partition.replicas) {
+    const BrokerInfo* const host = HostOf(partition, brokers, id);
+    const bool in_sync = host != nullptr && InSyncNow(partition, *host);
+    const bool counts = in_sync && !host->leaving;
+    in_sync_now += counts ? 1 : 0;
+    if (Contains(partition.removing, id)) continue;
+    in_sync_after += counts ? 1 : 0;
+    if (!counts) (in_sync ? stopping : missing).push_back(id);
+    if (in_sync || !Contains(partition.adding, id)) continue;
+    copying = true;
+    if (host == nullptr) offline_new.push_back(id);
+  }
+  constexpr char kAdvice[] = "; bring them back, or reassign the partition to other brokers";
+  if (!offline_new.empty()) return absl::StrCat("the new replicas ", ToString(offline_new), " are offline", kAdvice);
+  if (copying) return "";
+  if (!missing.empty() && partition.removing.size() > partition.adding.size())
+    return absl::StrCat("it lowers the replication factor, and replicas ", ToString(missing), " are not in sync",
+                        kAdvice);
+
+  const size_t replicas = partition.replicas.size();
+  const int32_t needed_now = cluster::MinInsyncReplicas(settings, replicas - partition.adding.size());
+  const int32_t needed_after = cluster::MinInsyncReplicas(settings, replicas - partition.removing.size());
+  // Waiting is useless for a partition that takes no writes and loses no in-sync replica, as when a dead broker is
+  // replaced.
+  if (in_sync_after >= needed_after || (in_sync_now < needed_now && in_sync_after == in_sync_now)) return std::nullopt;
+  missing.insert(missing.end(), stopping.begin(), stopping.end());
+  return absl::StrCat("completing it would leave the ISR below min.insync.replicas=", needed_after,
+                      ", because replicas ", ToString(missing), " are not in sync",
+                      stopping.empty() ? "" : " or are shutting down", kAdvice);
+}
+
+std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, const Brokers& brokers,
+                                                const TopicSettings& settings) {
   if (!partition.state.has_value() || (partition.adding.empty() && partition.removing.empty())) return std::nullopt;
   PartitionInfo after = partition;
   after.adding.clear();
   after.removing.clear();
-  after.replicas.clear();
-  const bool shrinks = partition.removing.size() > partition.adding.size();
-  bool one_in_sync = false;
-  for (const BrokerId id : partition.replicas) {
-    if (Contains(partition.removing, id)) continue;
-    const auto broker = brokers.find(id);
-    const bool in_sync = broker != brokers.end() && InSyncNow(partition, broker->second);
-    if (!in_sync && (shrinks || Contains(partition.adding, id))) return std::nullopt;
-    one_in_sync = one_in_sync || in_sync;
-    after.replicas.push_back(id);
-  }
-  if (!one_in_sync) return std::nullopt;
+  std::erase_if(after.replicas, [&](BrokerId id) { return Contains(partition.removing, id); });
+  const auto in_sync = [&](BrokerId id) { return brokers.contains(id) && InSyncNow(partition, brokers.at(id)); };
+  if (std::ranges::none_of(after.replicas, in_sync) || ReassignmentObstacle(partition, brokers, settings).has_value())
+    return std::nullopt;
   ElectionRules rules;
   rules.new_epoch = !partition.removing.empty();
   rules.compare_logs = true;  // one that stays is in sync, so no restarted broker is needed

@@ -11,10 +11,12 @@
 
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/ids.h"
+#include "broker/model/topic_settings.h"
 
 namespace synod::broker::controller {
 
@@ -45,10 +47,15 @@ std::optional<cluster::PartitionState> FirstState(const cluster::PartitionInfo& 
 std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& partition, const Brokers& brokers,
                                                  const ElectionRules& rules);
 
-// The partition after its reassignment, with the state that goes with it; nullopt: none is under way, or not all its
-// new replicas are in sync yet. As in Kafka, a replica that stays is waited for only if the replication factor falls.
+// Why a reassignment in progress cannot complete yet (B21), as a message for the operator. Empty: its new replicas are
+// still copying. nullopt: nothing holds it up. A replica that stays is waited for if the replication factor falls, as
+// in Kafka, and also if the partition needs it to reach min.insync.replicas.
+std::optional<std::string> ReassignmentObstacle(const cluster::PartitionInfo& partition, const Brokers& brokers,
+                                                const TopicSettings& settings);
+
+// The partition after its reassignment, with the state that goes with it; nullopt: none is under way, or it must wait.
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
-                                                         const Brokers& brokers);
+                                                         const Brokers& brokers, const TopicSettings& settings);
 
 // Whether the state names the log directory that `broker` has now.
 bool HasSameDisk(const cluster::PartitionState& state, const cluster::BrokerInfo& broker);

@@ -24,8 +24,9 @@ bool Moves(const PartitionInfo& partition) { return !partition.adding.empty() ||
 
 }  // namespace
 
-Reassignments::Reassignments(Mandate* mandate, const cluster::ClusterImage* image, EventLog* events)
-    : mandate_(mandate), image_(image), events_(events) {
+Reassignments::Reassignments(Mandate* mandate, const cluster::ClusterImage* image, const BrokerOptions* options,
+                             EventLog* events)
+    : mandate_(mandate), image_(image), events_(events), config_(options, image) {
   for (const auto& [name, topic] : image_->topics()) {
     for (const PartitionInfo& partition : topic.partitions) {
       if (!Moves(partition)) continue;
@@ -39,6 +40,10 @@ void Reassignments::OnImage(const cluster::ImageDelta& delta) {
   for (const TopicPartition& name : delta.partitions) {
     const PartitionInfo* partition = image_->partition(name);
     if (partition != nullptr && Moves(*partition)) Look(name.topic);
+  }
+  const bool affects_all = delta.broker_configs || !delta.brokers.empty();
+  for (const auto& [topic, partitions] : obstacles_) {
+    if (affects_all || delta.topics.contains(topic) || delta.topic_configs.contains(topic)) Look(topic);
   }
 }
 
@@ -55,16 +60,34 @@ void Reassignments::FinishAll() {
   for (const std::string& topic : std::exchange(topics_, {})) Finish(topic);
 }
 
+void Reassignments::NoteObstacles(const std::string& name, const cluster::TopicInfo& topic,
+                                  const TopicSettings& settings) {
+  std::map<int32_t, std::string>& current = obstacles_[name];
+  std::map<int32_t, std::string> logged = std::exchange(current, {});
+  for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) {
+    const PartitionInfo& partition = topic.partitions[static_cast<size_t>(index)];
+    if (!Moves(partition)) continue;
+    std::optional<std::string> obstacle = ReassignmentObstacle(partition, image_->brokers(), settings);
+    if (!obstacle.has_value()) continue;
+    if (!obstacle->empty() && *obstacle != logged[index])
+      events_->Add({TopicPartition{name, index}.ToString(), "reassignment is waiting", *obstacle, /*warning=*/true});
+    current[index] = *std::move(obstacle);
+  }
+  if (current.empty()) obstacles_.erase(name);
+}
+
 void Reassignments::Finish(const std::string& name) {
   const cluster::TopicInfo* now = image_->topic(name);
-  if (now == nullptr || now->deleting) return;
+  if (now == nullptr || now->deleting) return void(obstacles_.erase(name));
+  const TopicSettings settings = config_.Settings(name);
+  NoteObstacles(name, *now, settings);
   cluster::TopicInfo after = *now;
   std::vector<Write> writes;
   std::vector<LogEvent> events;
   size_t finished = 0;
   for (size_t i = 0; i < after.partitions.size() && finished < kMaxPartitions; ++i) {
     PartitionInfo& partition = after.partitions[i];
-    std::optional<PartitionInfo> done = FinishReassignment(partition, image_->brokers());
+    std::optional<PartitionInfo> done = FinishReassignment(partition, image_->brokers(), settings);
     const TopicPartition moved{name, static_cast<int32_t>(i)};
     if (!done.has_value() || !image_->trusted(moved)) continue;
     ++finished;

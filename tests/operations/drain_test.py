@@ -218,6 +218,10 @@ def drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays(site,
     site.broker(other).stop(signal.SIGTERM)
     # What an older release leaves when it cancels a move whose original replica is down.
     cluster.zk.set("/brokers/topics/single", json.dumps({**single, "partitions": {"0": [other]}}).encode())
+    cluster.set_config("topics/orders", {"min.insync.replicas": "2"})
+    stalled = site.synod("broker", "drain", holder, "--stall-timeout", "5s", code=1).stderr
+    check("orders/0: the move waits until min.insync.replicas" in stalled and f"those that are not ({other})" in stalled, stalled)
+    cluster.set_config("topics/orders", {})
     stalled = site.synod("broker", "drain", holder, "--stall-timeout", "5s", code=1).stderr
     check(f"single/0: broker {holder} is no longer assigned, but may have the only copy" in stalled, stalled)
     equal(sorted(cluster.topic()["partitions"]["0"]), [other, 3], "the replicas of orders")

@@ -192,10 +192,9 @@ void ClusterOutage::JudgeServingLogs(absl::Duration within) {
       serving.push_back(partition);
   }
   for (const TopicPartition& partition : serving) {
-    // A reassignment can complete meanwhile, and leave it with too few replicas on the machines that run.
-    const auto serves = [&] { return parts_.judge->Exists(partition) && MustServe(partition); };
-    const auto why_not = [&] { return serves() ? parts_.judge->Unsettled(partition) : ""; };
-    if (parts_.loop->Await(within, "it does not stay settled", why_not) && serves()) parts_.judge->JudgeLog(partition);
+    const auto why_not = [&] { return parts_.judge->Exists(partition) ? parts_.judge->Unsettled(partition) : ""; };
+    if (parts_.loop->Await(within, "it does not stay settled", why_not) && parts_.judge->Exists(partition))
+      parts_.judge->JudgeLog(partition);
   }
 }
 

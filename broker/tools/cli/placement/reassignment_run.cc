@@ -392,7 +392,15 @@ std::string ReassignmentRun::WhySlow(const RunningMove& running) const {
   const PartitionLeadership& state = states_.at(name);
   const std::vector<int32_t> lagging =
       BrokersWithout(layout_.partitions.at(name).ReassignedTo(running.move.to).Awaited(), state.in_sync);
-  if (lagging.empty()) return "all replicas are in sync, but the controller has not completed the move; see its log";
+  if (lagging.empty()) {
+    std::vector<int32_t> missing = running.move.to;
+    std::erase_if(missing, [&](int32_t id) { return IsLive(id) && HasBroker(state.in_sync, id); });
+    if (missing.empty()) return "all replicas are in sync, but the controller has not completed the move; see its log";
+    return absl::StrCat(
+        "the move waits until min.insync.replicas of its target brokers are in sync; start or drain those that are not "
+        "(",
+        IdList(missing), ")");
+  }
   for (const int32_t id : {state.leader, lagging.front()}) {
     const auto usage = usage_.find(id);
     if (usage != usage_.end() && !usage->second.ok())

@@ -217,24 +217,34 @@ TEST_F(ElectionTest, B3PartitionThatOneReplicaBeganAndNeverUsedBeginsAnewWithout
   EXPECT_EQ(Next()->leader, kNoBroker);
 }
 
-TEST_F(ElectionTest, ReassignmentWaitsForAReplicaThatStaysOnlyIfTheReplicationFactorFalls) {
+TEST_F(ElectionTest, ReassignmentWaitsForAReplicaThatStaysIfTheReplicationFactorFalls) {
   partition_.replicas = {kK, kM, kN};
   partition_.adding = {kK};
   partition_.removing = {kN};
   KeepInSync({kN, kK});
   brokers_.erase(kM);
-  const auto after = FinishReassignment(partition_, brokers_);
+  const auto after = FinishReassignment(partition_, brokers_, {});
   ASSERT_TRUE(after.has_value());
   EXPECT_THAT(after->replicas, ElementsAre(kK, kM));
   EXPECT_EQ(after->state->leader, kK);
   partition_.adding.clear();
-  EXPECT_EQ(FinishReassignment(partition_, brokers_), std::nullopt);
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, {}), std::nullopt);
+}
+
+TEST_F(ElectionTest, B21ReassignmentDoesNotRelyOnABrokerThatIsShuttingDown) {
+  partition_.adding = {kK};
+  partition_.removing = {kN};
+  TopicSettings settings;
+  settings.min_insync_replicas = 2;
+  EXPECT_TRUE(FinishReassignment(partition_, brokers_, settings).has_value());
+  brokers_[kM].leaving = true;
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, settings), std::nullopt);
 }
 
 TEST_F(ElectionTest, B21RemovingAReplicaThatIsNotInSyncBeginsAnEpoch) {
   partition_.removing = {kK};
   KeepInSync({kN, kM});
-  EXPECT_EQ(FinishReassignment(partition_, brokers_)->state->leader_epoch, LeaderEpoch(6));
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, {})->state->leader_epoch, LeaderEpoch(6));
 }
 
 TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
@@ -242,10 +252,10 @@ TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
   partition_.adding = {kK};
   partition_.removing = {kN};
   KeepInSync({kN, kM});
-  EXPECT_EQ(FinishReassignment(partition_, brokers_), std::nullopt);
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, {}), std::nullopt);
   state().isr.push_back(kK);
   state().registrations[kK] = Life(13);
-  const auto after = FinishReassignment(partition_, brokers_);
+  const auto after = FinishReassignment(partition_, brokers_, {});
   ASSERT_TRUE(after.has_value());
   EXPECT_THAT(after->replicas, ElementsAre(kK, kM));
   EXPECT_TRUE(after->adding.empty() && after->removing.empty());
@@ -253,7 +263,7 @@ TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
   EXPECT_THAT(after->state->isr, ElementsAre(kK, kM));
   EXPECT_EQ(after->state->leader_epoch, LeaderEpoch(6));
   Register(kK, 99);
-  EXPECT_EQ(FinishReassignment(partition_, brokers_), std::nullopt);
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, {}), std::nullopt);
 }
 
 TEST_F(ElectionTest, B23OfflineLeaderIsReplacedAndLeavesTheInSyncSet) {
