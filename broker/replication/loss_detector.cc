@@ -39,7 +39,12 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
 
 void LossDetector::OnState(const Partition& partition, const cluster::PartitionState& state) {
   const auto found = suspects_.find(partition.name());
-  if (found == suspects_.end() || partition.role() == Partition::Role::kNone) return;
+  if (found == suspects_.end()) return;
+  // Nothing is committed beyond the stored position while a replica is eligible (B31).
+  if (state.eligible.contains(parts_.options->id) && state.alone_at.offset > 0 &&
+      partition.log()->end_offset() >= state.alone_at.offset && partition.log()->last_epoch() >= state.alone_at.epoch)
+    found->second.corrupt_wal = false;
+  if (partition.role() == Partition::Role::kNone) return;
   // A restarted member stays in the set under its old registration while it catches up.
   const auto member = state.registrations.find(parts_.options->id);
   if (member == state.registrations.end() || member->second != parts_.progress->registration()) return;

@@ -63,6 +63,31 @@ class LossTest : public ::testing::Test {
       if (at != std::string::npos) brokers_.disk(id).FlipBit(file, at, 0);
     }
   }
+  // Broker 2 returns as an eligible replica with offsets 0 to 4, and is elected while the last leader is down.
+  void ElectAfterCorruptWal(int64_t stored_position) {
+    Create({1, 2}, /*stored=*/false);
+    brokers_.SetControllerAway(true);
+    CorruptWal(2);
+    brokers_.Crash(1);
+    cluster::PartitionState state = brokers_.State().value_or(cluster::PartitionState());
+    const auto store = [&](BrokerId leader, BrokerId member, const Registration& registration) {
+      state.leader = leader;
+      state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+      state.isr = {member};
+      state.registrations = {{member, registration}};
+      brokers_.ensemble.Commit(
+          {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+    };
+    state.alone_at = {state.leader_epoch, stored_position};
+    state.eligible = {{BrokerId(2), state.registrations.at(BrokerId(2)).log_dir_id}};
+    store(kNoBroker, BrokerId(1), state.registrations.at(BrokerId(1)));
+    brokers_.Start(2);
+    brokers_.Run(absl::Seconds(1));
+    state.eligible.clear();
+    store(BrokerId(2), BrokerId(2), brokers_.at(2).registration);
+    brokers_.Run(absl::Seconds(1));
+    ASSERT_EQ(brokers_.Replica(2)->role(), Partition::Role::kLeader);
+  }
   // In the second batch of a segment.
   void MeetCorruption(int32_t id, int64_t offset = 1, const std::string& segment = kSegment) {
     brokers_.disk(id).FlipBit(segment, 1500, 0);
@@ -222,6 +247,16 @@ TEST_F(LossTest, B32ACorruptWriteAheadLogOfASoleReplicaIsReportedOnce) {
   Write(1);
   Restart(1);
   EXPECT_EQ(Settled(), lines);
+}
+
+TEST_F(LossTest, B32ACorruptWriteAheadLogIsNoLossIfTheStoredPositionProvesTheLogComplete) {
+  ElectAfterCorruptWal(/*stored_position=*/5);
+  EXPECT_EQ(Settled(), Lines{});
+}
+
+TEST_F(LossTest, B32ACorruptWriteAheadLogOfAnEligibleReplicaBelowTheStoredPositionIsReported) {
+  ElectAfterCorruptWal(/*stored_position=*/7);
+  EXPECT_EQ(Settled(), Lines{"short-log t-0 from offset 5"});
 }
 
 TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {
