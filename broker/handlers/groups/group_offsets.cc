@@ -15,11 +15,24 @@
 namespace synod::broker::handlers {
 namespace {
 
+// Whether a partition whose first epoch is not recorded may have begun above 0, and has never lost committed records,
+// so that validating epoch 0 could only do harm.
+bool EpochZeroIsUseless(const cluster::ClusterImage& image, const cluster::TopicInfo& topic,
+                        const TopicPartition& name) {
+  const cluster::PartitionInfo* const info = image.partition(name);
+  if (info == nullptr || !info->state.has_value()) return false;
+  return std::min(image.epoch_floor(), info->state->leader_epoch) > LeaderEpoch(0) &&
+         image.links().EpochFloor(topic.id) == kNoEpoch && info->state->unclean_epoch == kNoEpoch &&
+         info->state->recovered.epoch == kNoEpoch;
+}
+
 // Some tools always commit leader epoch 0, with which Kafka's partitions begin. Here a partition may begin higher, and
 // a consumer would take the end of an earlier epoch, offset 0, for a truncation. So it is given no epoch to validate.
 int32_t EpochToValidate(const cluster::ClusterImage& image, const std::string& name, int32_t partition, int32_t epoch) {
   const cluster::TopicInfo* const topic = epoch < 0 ? nullptr : image.topic(name);
-  if (topic == nullptr || LeaderEpoch(epoch) >= topic->FirstEpoch(partition)) return epoch;
+  if (topic == nullptr) return epoch;
+  if (epoch == 0 && EpochZeroIsUseless(image, *topic, {name, partition})) return kNoEpoch.value();
+  if (LeaderEpoch(epoch) >= topic->FirstEpoch(partition)) return epoch;
   // A topic that was attached to a link gets the source's epochs.
   return image.links().Following(topic->id) != nullptr ? epoch : kNoEpoch.value();
 }

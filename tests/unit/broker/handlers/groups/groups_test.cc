@@ -124,6 +124,19 @@ TEST_F(GroupHandlers, OffsetFetchLeavesOutALeaderEpochBelowThePartitionsFirst) {
   for (int16_t version = 5; version <= 10; ++version)
     EXPECT_THAT(epochs(version), ::testing::ElementsAre(0, -1, -1, 5)) << version;
 
+  // Release 0.4 recorded no first epoch.
+  cluster::PartitionState state;
+  state.leader = BrokerId(1);
+  state.isr = {state.leader};
+  state.leader_epoch = LeaderEpoch(5);
+  put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  EXPECT_EQ(epochs(9).at(0), 0) << "no topic was deleted";
+  put(std::string(cluster::kEpochFloorPath), "5");
+  EXPECT_EQ(epochs(9).at(0), -1);
+  state.unclean_epoch = state.leader_epoch;
+  put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  EXPECT_EQ(epochs(9).at(0), 0) << "the consumer must notice a truncation";
+
   put(cluster::LinkedTopicPath(topic.id), cluster::EncodeLinkedTopic({.link = "source", .name = "t"}));
   EXPECT_THAT(epochs(9), ::testing::ElementsAre(0, 0, 4, 5)) << "copied epochs may be lower";
 }
