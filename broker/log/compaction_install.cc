@@ -93,12 +93,12 @@ absl::StatusOr<bool> CompactionInstall::Apply(absl::FunctionRef<absl::Status()> 
 }
 
 absl::Status CompactionInstall::RenameOffsets() {
-  const auto rename = [this](std::string_view name) {
+  const auto install = [this](std::string_view name) {
     return parts_.directory.file_system()->Rename(StagedPathOf(name), parts_.directory.PathOf(name));
   };
-  SYNOD_RETURN_IF_ERROR(rename(kPurgedOffsetName));
+  SYNOD_RETURN_IF_ERROR(install(kPurgedOffsetName));
   parts_.purged.OnReplaced(staged_.purged_offset);
-  SYNOD_RETURN_IF_ERROR(rename(kRewindStateName));
+  SYNOD_RETURN_IF_ERROR(install(kRewindStateName));
   parts_.rewind.OnReplaced(staged_.rewind_state);
   return absl::OkStatus();
 }

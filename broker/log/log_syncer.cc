@@ -90,6 +90,8 @@ void LogSyncer::OnFlushed(const PartitionLog::SyncPoint& point) {
 std::optional<uint64_t> LogSyncer::shareable_bytes() const {
   if (directory_required_ || (checkpoint_required_ && CheckpointIsDue())) return std::nullopt;
   if (StartAwaitsName() || GapAwaitsCheckpoint()) return std::nullopt;
+  // It must not queue behind the routine checkpoints of other logs. Once it is staged, only appends overtake it.
+  if (ChangeIsReady() && (!checkpoint_pending_ || End().offset == synced_.offset)) return std::nullopt;
   const PartitionLog::SyncPoint end = End();
   if (end.offset == synced_.offset) return 0;
   if (synced_.segment < 0 || synced_.segment != end.segment) return std::nullopt;
@@ -132,8 +134,8 @@ bool LogSyncer::GapAwaitsCheckpoint() const {
 }
 
 bool LogSyncer::CheckpointIsDue() const {
-  return bytes_since_checkpoint_ >= kCheckpointBytes || GapAwaitsCheckpoint() || ChangeIsReady() ||
-         (checkpoint_wanted_ && !CheckpointIsCurrent());
+  return bytes_since_checkpoint_ >= kCheckpointBytes || GapAwaitsCheckpoint() ||
+         (ChangeIsReady() && !checkpoint_pending_) || (checkpoint_wanted_ && !CheckpointIsCurrent());
 }
 
 void LogSyncer::CollectFiles(PartitionLog::SyncWork* work) const {

@@ -359,9 +359,14 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
   return compaction;
 }
 
-bool Partition::PollCompaction() {
+bool Partition::PollCompaction(std::function<void()> on_progress) {
   compacting_ = !retired_ && directory_->is_open() && Intact() && log_->PollCompaction();
-  if (compacting_ && directory_->responsive()) Sync([this] { OnSynced(); });
+  if (compacting_ && directory_->responsive()) {
+    Sync([this, on_progress = std::move(on_progress)] {
+      OnSynced();
+      on_progress();
+    });
+  }
   return compacting_;
 }
 

@@ -216,8 +216,9 @@ class Partition {
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
   std::optional<log::PartitionLog::Compaction> BeginCompaction(bool followers_recopy);
-  // Once the pass has run: true while its result waits to be installed. Call it until it is false.
-  bool PollCompaction();
+  // Once the pass has run: true while its result waits to be installed. Call it until it is false: after `on_progress`,
+  // and from time to time, because that may never run.
+  bool PollCompaction(std::function<void()> on_progress);
   void Watch(PartitionObserver* observer);
   void Unwatch(PartitionObserver* observer);
 

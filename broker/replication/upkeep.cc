@@ -11,7 +11,7 @@
 namespace synod::broker::replication {
 namespace {
 
-constexpr absl::Duration kInstallPoll = absl::Milliseconds(10);
+constexpr absl::Duration kInstallPoll = absl::Milliseconds(100);
 constexpr absl::Duration kCompactionPauseMax = absl::Seconds(1);
 
 }  // namespace
@@ -117,14 +117,17 @@ void Upkeep::Compacted(absl::Status status) {
     status = running_->finish(std::move(status));
     if (!status.ok()) parts_.directory->Fail(status);
   }
-  AwaitInstall();
+  // Producers catch up between two passes.
+  AwaitInstall(std::min(parts_.clock->Monotonic() - running_->began, kCompactionPauseMax));
 }
 
-void Upkeep::AwaitInstall() {
-  if (running_->partition->PollCompaction())
-    return parts_.loop->PostAfter(kInstallPoll, scope_.Bind([this] { AwaitInstall(); }));
-  // Producers catch up between two passes.
-  const absl::Duration pause = std::min(parts_.clock->Monotonic() - running_->began, kCompactionPauseMax);
+void Upkeep::AwaitInstall(absl::Duration pause) {
+  const auto again = scope_.Bind([this, pause, poll = ++install_polls_] {
+    if (poll == install_polls_) AwaitInstall(pause);
+  });
+  // Not inside the sync's callback: the last poll may release the partition.
+  if (running_->partition->PollCompaction([loop = parts_.loop, again] { loop->Post(again); }))
+    return parts_.loop->PostAfter(kInstallPoll, again);
   running_.reset();
   pausing_ = true;
   parts_.loop->PostAfter(pause, scope_.Bind([this] {

@@ -54,7 +54,7 @@ class Upkeep {
   // Begins the compaction that comes next, if none runs.
   void Compact();
   void Compacted(absl::Status status);
-  void AwaitInstall();
+  void AwaitInstall(absl::Duration pause);
 
   const Parts parts_;
   HighWatermarks written_;
@@ -66,6 +66,7 @@ class Upkeep {
     absl::Duration began;
   };
   std::optional<Running> running_;
+  uint64_t install_polls_ = 0;
   bool pausing_ = false;  // after a pass
   TopicPartition last_compacted_;
   RetentionSchedule retention_{parts_.clock, parts_.loop, [this] { Compact(); }};

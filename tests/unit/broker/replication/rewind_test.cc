@@ -186,10 +186,10 @@ TEST(RewindTest, CompactionReachesACutThatUndoesTheAbortOfRemovedBatches) {
   leader.Send(1, "k");
   leader.Plain("filler", 20);
   leader.Abort(1);
+  leader.Replicate();
+  ASSERT_TRUE(leader.TryCompact(23).ok());
   leader.Send(1, "k");
   leader.Abort(1);
-  leader.Replicate();
-  ASSERT_TRUE(leader.TryCompact(25).ok());
   ASSERT_FALSE(leader.Holds(1));
   ASSERT_LE(leader.log->compacted_offset(), 22);
   log::TransactionHarness follower;

@@ -1,7 +1,8 @@
-#include "broker/replication/retention_schedule.h"
-
+// When retention and compaction run.
 #include <gtest/gtest.h>
 
+#include "broker/model/record_batch.h"
+#include "broker/replication/retention_schedule.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -45,6 +46,37 @@ TEST(RetentionChecks, AreSpreadOverTheirInterval) {
 
 TEST(RetentionChecks, DoNotWaitOnAFullDisk) {
   EXPECT_EQ(TimeToExpire(absl::Seconds(30), /*disk_full=*/true), absl::ZeroDuration());
+}
+
+TEST(CompactionSchedule, DoesNotWaitForTheRoutineCheckpointsOfOtherReplicas) {
+  constexpr int kPartitions = 100;
+  constexpr int kCompacted = 10;
+  BrokerOptions options;
+  options.cleaner_backoff = absl::Milliseconds(10);
+  options.topic_defaults = {{"segment.bytes", "400"}};
+  ReplicaCluster cluster(1, 1, options);
+  cluster.checks_invariants = false;
+  cluster.CreateTopic("t", {1}, kPartitions);
+  cluster.Run(absl::Seconds(1));
+  const auto append = [&](int index) {
+    Partition* const partition = cluster.Replica(1, "t", index);
+    EXPECT_TRUE(partition->log()
+                    ->AppendAsLeader(BatchBuilder().Add("k", "v", cluster.clock.WallMillis()).Build(),
+                                     partition->epoch(), cluster.clock.WallMillis())
+                    .ok());
+    partition->Retain();
+  };
+  for (int i = 0; i < 7 * kPartitions; ++i) append(i % kPartitions);
+  cluster.Run(absl::Seconds(5));
+  for (int i = kCompacted; i < kPartitions; ++i) append(i);
+  for (int i = 0; i < kCompacted; ++i) {
+    TopicSettings settings = cluster.Replica(1, "t", i)->log()->settings();
+    settings.compact = true;
+    cluster.Replica(1, "t", i)->log()->SetSettings(settings);
+  }
+  cluster.Run(absl::Milliseconds(150));
+  ASSERT_TRUE(cluster.Replica(1, "t", kPartitions - 1)->log()->checkpoint_due());
+  for (int i = 0; i < kCompacted; ++i) EXPECT_FALSE(cluster.Log(1, "t", i).contains(0)) << i;
 }
 
 }  // namespace
