@@ -159,7 +159,7 @@ absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
 
 absl::Status LogSyncer::BeginCheckpoint(PartitionLog::SyncWork* work) {
   if (ChangeIsReady()) {
-    const absl::Status staged = WriteNewCheckpoint(Staging::kChange, work);
+    absl::Status staged = WriteNewCheckpoint(Staging::kChange, work);
     if (!IsShortage(staged) && !absl::IsAborted(staged) && !IsBrokenInvariant(staged)) return staged;
     change_->Abandon(staged);
   }

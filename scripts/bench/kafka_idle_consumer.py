@@ -16,8 +16,10 @@ WARM_UP_FETCHES, FETCHES = 20, 120
 
 
 def measure(address: str, pid: int, class_path: str) -> dict[str, float]:
-    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.bench.IdleConsumer", address, TOPIC, str(PARTITIONS), str(WAIT_MS)]
-    with subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, preexec_fn=ensembles.die_with_parent) as client:
+    command = ["java", "-XX:TieredStopAtLevel=1", "-cp", class_path, "synod.bench.IdleConsumer",
+               address, TOPIC, str(PARTITIONS), str(WAIT_MS)]
+    with subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          preexec_fn=ensembles.die_with_parent) as client:
         def poll(count: int) -> list[int]:
             assert client.stdout
             print(count, file=client.stdin, flush=True)

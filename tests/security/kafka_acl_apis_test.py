@@ -328,7 +328,8 @@ def test_a_fetch_session_follows_acls_and_quotas(site):
         """{topic: its error, or whether it has records}"""
         response = client.receive()
         equal((response["error_code"], response["session_id"]), (0, session))
-        return {topic["topic"]: each["error_code"] or bool(each["records"]) for topic in response["responses"] for each in topic["partitions"]}
+        return {topic["topic"]: each["error_code"] or bool(each["records"])
+                for topic in response["responses"] for each in topic["partitions"]}
 
     equal(errors(admin.ask("Fetch", 12, session_id=session, session_epoch=1)), {70}, "another principal")
     equal(received(send()), {"t": TOPIC})
