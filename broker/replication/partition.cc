@@ -361,13 +361,12 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
 
 bool Partition::PollCompaction(std::function<void()> on_progress) {
   compacting_ = !retired_ && directory_->is_open() && Intact() && log_->PollCompaction();
-  if (compacting_ && directory_->responsive()) {
-    Sync([this, on_progress = std::move(on_progress)] {
-      OnSynced();
-      on_progress();
-    });
-  }
-  return compacting_;
+  if (!compacting_ || !directory_->responsive()) return compacting_;
+  Sync([this, on_progress = std::move(on_progress)] {
+    OnSynced();
+    on_progress();
+  });
+  return true;
 }
 
 // ---- who waits ----
