@@ -38,12 +38,13 @@ synod_library(handlers handlers
 synod_library(handlers_admin handlers/admin PROFILE moderate DEPS handlers protocol controller cluster access model)
 synod_library(offsets_topic offsets_topic PROFILE moderate DEPS handlers group slots protocol cluster model)
 synod_library(users users PROFILE moderate DEPS handlers protocol cluster access model coordinator_auth)
+synod_library(share share PROFILE moderate DEPS handlers group slots replication log protocol cluster access model)
 synod_library(link_cursor links/cursor PROFILE moderate DEPS cluster model)
 synod_library(links links PROFILE moderate DEPS link_cursor handlers_admin handlers group slots replication log protocol cluster access model)
 synod_library(frontdoor frontdoor
   DEPS handlers protocol access model coordinator_audit coordinator_tls coordinator_auth coordinator_net coordinator_process)
 synod_library(node node PROFILE moderate
-  DEPS links offsets_topic users handlers_admin handlers protocol transaction group controller replication log cluster access model coordinator_audit
+  DEPS links share offsets_topic users handlers_admin handlers protocol transaction group controller replication log cluster access model coordinator_audit
        coordinator_storage_files)
 synod_library(server server PROFILE light
   DEPS node frontdoor users handlers_admin handlers peers coordination controller group replication cluster access disk log protocol model coordinator_client

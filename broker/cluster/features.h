@@ -16,6 +16,10 @@ inline constexpr std::string_view kPurgedOffsetFeature = "purged.offset";
 inline constexpr std::string_view kTransactionsFeature = "transactions";
 // Consumers may use the protocol of KIP-848, and read __consumer_offsets.
 inline constexpr std::string_view kConsumerGroupsFeature = "consumer.groups";
+// Consumers may form share groups (KIP-932).
+inline constexpr std::string_view kShareGroupsFeature = "share.groups";
+inline constexpr char kNoShareGroups[] =
+    "share groups are not enabled: upgrade every broker, and remove \"share.groups\" from synod.features.hold.back";
 // A broker may use several log directories, and report replicas as slow or offline (B23).
 inline constexpr std::string_view kLogDirsFeature = "log.dirs";
 // A restarted broker leads only after its log was compared with the others (B26).
@@ -40,6 +44,11 @@ bool IsInForce(const ClusterImage& image, std::string_view feature);
 // What this release could enable now: features that are not enabled, and that every broker supports that is registered,
 // is known, or has a replica.
 Features FeaturesToEnable(const ClusterImage& image);
+
+// Enabled, or the controller is about to enable it.
+inline bool IsEnabledOrDue(const ClusterImage& image, std::string_view feature) {
+  return image.features().enabled.contains(feature) || FeaturesToEnable(image).contains(feature);
+}
 
 // /synod/features
 std::string EncodeFeatures(const Features& enabled);

@@ -149,7 +149,7 @@ std::vector<TopicSetting> AbsentFeatures() {
       limit("local.retention.ms", "-2", "log.local.retention.ms", -2),
       limit("remote.copy.lag.bytes", "-1", "log.remote.copy.lag.bytes", -1),
       limit("remote.copy.lag.ms", "0", "log.remote.copy.lag.ms", -1),
-      Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "", "share groups are not supported"),
+      Idle(kNone, "errors.deadletterqueue.group.enable", kBoolean, "false", "", "dead-letter topics are not supported"),
       Idle(kNone, "message.downconversion.enable", kBoolean, "false", "",
            "batches are never converted to an older format"),
   };

@@ -2,6 +2,7 @@
 // (docs/internals/formats/cluster_znodes.md). Every path is made and taken apart here.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -56,6 +57,9 @@ inline constexpr std::string_view kLowProducerIdsPath = "/synod/low_producer_ids
 inline constexpr std::string_view kLinkReportsPath = "/synod/link_reports";
 inline constexpr std::string_view kGroupsPath = "/consumers";
 inline constexpr std::string_view kTransactionsPath = "/synod/transactions";
+inline constexpr std::string_view kSharesPath = "/synod/shares";
+// The large and busy trees, which the image neither reads nor watches.
+inline constexpr std::array kUnwatchedPaths = {kGroupsPath, kTransactionsPath, kSharesPath};
 
 // Group ids are escaped: EscapeName.
 std::string GroupPath(std::string_view group);                                 // /consumers/G

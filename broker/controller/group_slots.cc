@@ -55,10 +55,11 @@ std::map<int32_t, GroupSlot> ReassignSlots(const std::vector<GroupSlot>& now, co
 namespace {
 
 // A broker that was rolled back would finish no transaction of its slots, ignore pending offsets, and refuse the
-// members of consumer groups.
+// members of consumer groups and share groups.
 Brokers SlotCandidates(const cluster::ClusterImage& image) {
   Brokers candidates = image.brokers();
-  for (const std::string_view feature : {cluster::kTransactionsFeature, cluster::kConsumerGroupsFeature}) {
+  for (const std::string_view feature :
+       {cluster::kTransactionsFeature, cluster::kConsumerGroupsFeature, cluster::kShareGroupsFeature}) {
     if (image.features().enabled.contains(feature))
       std::erase_if(candidates, [feature](const auto& entry) { return !entry.second.features.contains(feature); });
   }

@@ -72,7 +72,7 @@ absl::Status ImageWatcher::Begin() {
   follow.path = "/";
   follow.recursive = true;
   follow.with_data = true;
-  follow.except = {std::string(cluster::kGroupsPath), std::string(cluster::kTransactionsPath)};
+  follow.except.assign(cluster::kUnwatchedPaths.begin(), cluster::kUnwatchedPaths.end());
   follow.progress = options_.progress;
   follow.seed = options_.seed;
   follow.credentials = WithBrokerMark(options_.credentials);

@@ -87,7 +87,7 @@ class TreeReading : public std::enable_shared_from_this<TreeReading> {
       for (const std::string& name : parent.children) {
         std::string path = absl::StrCat(parents_[i] == "/" ? "" : parents_[i], "/", name, partitions ? "/state" : "");
         if (parents_[i] == "/" && std::ranges::count(client::kClusterRoots, path) == 0) continue;
-        if (path != cluster::kGroupsPath && path != cluster::kTransactionsPath) names_.push_back(std::move(path));
+        if (std::ranges::count(cluster::kUnwatchedPaths, path) == 0) names_.push_back(std::move(path));
       }
     }
     if (names_.empty()) return done_(std::move(content_));

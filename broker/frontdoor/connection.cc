@@ -41,6 +41,7 @@ Connection::Connection(const ConnectionLimits* limits, handlers::Dispatch* dispa
 Connection::~Connection() {
   scope_.Cancel();
   dispatch_->CountUnsent(-static_cast<ptrdiff_t>(unsent_bytes_));
+  dispatch_->OnClosed(client_.connection);
 }
 
 // ---- in ----

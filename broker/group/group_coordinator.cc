@@ -100,6 +100,8 @@ void GroupCoordinator::Heartbeat(const std::string& group, ConsumerHeartbeat req
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply({error});
+                if (live->share() != nullptr)
+                  return reply({ErrorCode::kGroupIdNotFound, "this is a share group; choose another group.id"});
                 if (request.epoch == kJoinEpoch) {
                   if (const absl::Status status = live->Admit(request.principal); !status.ok())
                     return reply({ErrorCode::kPolicyViolation, std::string(status.message())});
@@ -112,6 +114,7 @@ void GroupCoordinator::Join(const std::string& group, JoinRequest request, JoinR
   if (group.empty() || group.size() > slots::kMaxGroupBytes) return reply({.error = ErrorCode::kInvalidGroupId});
   slots_.With(group,
               [request = std::move(request), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
+                if (live != nullptr && live->share() != nullptr) error = ErrorCode::kInconsistentGroupProtocol;
                 if (live != nullptr && !live->Admit(request.principal).ok()) error = ErrorCode::kPolicyViolation;
                 if (error != ErrorCode::kNone) return reply({.error = error, .member_id = request.member.member_id});
                 live->members().Join(std::move(request), std::move(reply));
@@ -149,6 +152,49 @@ void GroupCoordinator::Leave(const std::string& group, std::vector<MemberIdentit
               });
 }
 
+// ---- share groups ----
+
+void GroupCoordinator::ShareHeartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply) {
+  if (const char* const problem = ProblemOfShareHeartbeat(request)) return reply({ErrorCode::kInvalidRequest, problem});
+  const bool joins = request.epoch == kJoinEpoch;
+  std::optional<std::string> creator = joins ? std::optional(request.principal) : std::nullopt;
+  WithShareGroup(
+      group, std::move(creator),
+      [joins, request = std::move(request), reply = std::move(reply)](ErrorCode error, std::string message,
+                                                                      ShareGroup* share) mutable {
+        if (share != nullptr) return share->Heartbeat(request, std::move(reply));
+        // Kafka's GROUP_ID_NOT_FOUND would be fatal to a member whose group was lost while it was cut off.
+        if (error == ErrorCode::kGroupIdNotFound && !joins) error = ErrorCode::kUnknownMemberId;
+        reply({error == ErrorCode::kInvalidGroupId ? ErrorCode::kInvalidRequest : error, std::move(message)});
+      });
+}
+
+void GroupCoordinator::WithShareGroup(const std::string& group, std::optional<std::string> creator, ShareGroupUse use) {
+  if (group.empty() || group.size() > slots::kMaxGroupBytes) {
+    return use(ErrorCode::kInvalidGroupId, absl::StrCat("group.id must have 1 to ", slots::kMaxGroupBytes, " bytes"),
+               nullptr);
+  }
+  if (!cluster::IsEnabledOrDue(*world_.image, cluster::kShareGroupsFeature))
+    return use(ErrorCode::kUnsupportedVersion, cluster::kNoShareGroups, nullptr);
+  if (!world_.image->features().enabled.contains(cluster::kShareGroupsFeature))
+    return use(ErrorCode::kCoordinatorLoadInProgress, "", nullptr);
+  slots_.With(group, [creator = std::move(creator), use = std::move(use)](ErrorCode error, LiveGroup* live) mutable {
+    if (live != nullptr && live->members().ended()) error = ErrorCode::kCoordinatorNotAvailable;
+    if (error != ErrorCode::kNone) return use(error, "", nullptr);
+    if (creator && !live->exists()) {
+      if (const absl::Status status = live->Admit(*creator); !status.ok())
+        return use(ErrorCode::kPolicyViolation, std::string(status.message()), nullptr);
+      live->BecomeShareGroup();
+      live->Begin();
+    }
+    if (live->share() != nullptr) return use(ErrorCode::kNone, "", live->share());
+    use(ErrorCode::kGroupIdNotFound,
+        absl::StrCat("group ", live->name(),
+                     live->exists() ? " is not a share group; choose another group.id" : " not found"),
+        nullptr);
+  });
+}
+
 // ---- offsets ----
 
 void GroupCoordinator::CommitOffsets(Commit commit, CommitReply reply) {
@@ -156,7 +202,8 @@ void GroupCoordinator::CommitOffsets(Commit commit, CommitReply reply) {
     return Refuse(std::move(commit), ErrorCode::kInvalidGroupId, std::move(reply));
   const std::string group = commit.group;
   slots_.With(group, [commit = std::move(commit), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
-    if (live == nullptr) return Refuse(std::move(commit), error, std::move(reply));
+    if (live != nullptr && live->share() != nullptr) error = ErrorCode::kGroupIdNotFound;
+    if (error != ErrorCode::kNone) return Refuse(std::move(commit), error, std::move(reply));
     live->CommitOffsets(std::move(commit), std::move(reply));
   });
 }
@@ -199,7 +246,7 @@ void GroupCoordinator::RemoveOffsets(const std::string& group, std::vector<Topic
   slots_.With(group,
               [partitions = std::move(partitions), reply = std::move(reply)](ErrorCode error, LiveGroup* live) mutable {
                 if (live == nullptr) return reply(error, {});
-                if (!live->exists()) return reply(ErrorCode::kGroupIdNotFound, {});
+                if (!live->exists() || live->share() != nullptr) return reply(ErrorCode::kGroupIdNotFound, {});
                 live->RemoveOffsets(std::move(partitions), std::move(reply));
               });
 }

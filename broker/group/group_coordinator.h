@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,6 +58,14 @@ class GroupCoordinator {
   void Leave(const std::string& group, std::vector<MemberIdentity> members, ErrorsReply reply);
   // Of the consumer protocol.
   void Heartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply);
+
+  // ---- share groups ----
+  // Errors: as WithShareGroup and ShareGroup::Heartbeat.
+  void ShareHeartbeat(const std::string& group, ConsumerHeartbeat request, HeartbeatReply reply);
+  // The group is there until `use` returns. If it is null, the error is kUnsupportedVersion (B20), kInvalidGroupId or
+  // kGroupIdNotFound. With a `creator`, the last one means that another kind of group has the name.
+  using ShareGroupUse = absl::AnyInvocable<void(ErrorCode, std::string message, ShareGroup*)>;
+  void WithShareGroup(const std::string& group, std::optional<std::string> creator, ShareGroupUse use);
 
   // ---- offsets ----
   // Answered when durable. Errors: live_group.h.

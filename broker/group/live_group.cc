@@ -10,6 +10,7 @@
 #include "broker/cluster/offsets_topic.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/consumer/conversion.h"
+#include "broker/group/offset_rules.h"
 #include "broker/group/subscription.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
@@ -56,36 +57,6 @@ bool HasValidOffset(const Commit& commit) {
   });
 }
 
-// A coordinator that takes over an interrupted removal finds only some of the offsets, so the first copy stays.
-cluster::Write KeepOffsets(const std::string& group, const Offsets& offsets, const std::string& topic) {
-  cluster::KeptOffsets kept;
-  for (const Offsets::Line& line : offsets.All()) {
-    if (line.partition.topic == topic) kept[line.partition.partition] = {line.value->offset, line.value->metadata};
-  }
-  std::string data = cluster::EncodeKeptOffsets(kept);
-  if (data.size() > cluster::kKeptOffsetsGroupBytes) data.clear();
-  auto write = cluster::Write::Put(cluster::KeptGroupOffsetsPath(offsets.IdOf(topic), group), std::move(data));
-  write.make_parents = write.keep_existing = true;
-  return write;
-}
-
-ErrorCode CheckAbsent(const Offsets& offsets, const TopicPartition& name) {
-  const bool absent =
-      offsets.Find(name.topic, name.partition) == nullptr && offsets.pending().ProducersUpTo(name, INT64_MAX).empty();
-  return absent ? ErrorCode::kNone : ErrorCode::kOperationNotAttempted;
-}
-
-// Whether a link may write this offset (C6). By writing an equal one of unknown origin, it makes that its own.
-bool TakesCopy(const Offsets& offsets, const std::string& topic, const Commit::Partition& copy) {
-  // A plain commit would delete the pending offset.
-  if (offsets.pending().Has({topic, copy.partition})) return false;
-  const CommittedOffset* const own = offsets.Find(topic, copy.partition);
-  if (own == nullptr || own->offset < copy.value.offset) return true;
-  if (own->offset == copy.value.offset)
-    return own->origin == CommittedOffset::Origin::kUnknown && own->metadata == copy.value.metadata;
-  return own->origin == CommittedOffset::Origin::kLink && copy.certain_at_source < own->offset;
-}
-
 std::string UserOrAnonymous(const std::string& principal) { return principal.empty() ? access::kAnonymous : principal; }
 
 }  // namespace
@@ -99,17 +70,34 @@ LiveGroup::LiveGroup(const GroupWorld* world, std::string name, slots::SlotClaim
                 [this] { Doubt("the ensemble did not store its members"); }},
                &stored),
       offsets_(std::move(stored.offsets)),
-      account_(world->budget, UserOrAnonymous(stored.creator), [this] { return StoredBytes(); }) {}
+      account_(world->budget, UserOrAnonymous(stored.creator), [this] { return StoredBytes(); }) {
+  if (stored.share) StartShareGroup(*std::move(stored.share));
+}
+
+void LiveGroup::StartShareGroup(StoredShareGroup stored) {
+  creator_unsaved_ = false;  // its state has the creator
+  share_ = std::make_unique<ShareGroup>(
+      world_, name_, std::bind_front(&LiveGroup::Write, this),
+      [this] { Doubt("the ensemble did not store its state"); }, std::move(stored));
+}
 
 void LiveGroup::Begin() {
+  if (share_) return share_->OnImage(nullptr);
   LookAtTopics();
   members_.Begin();
   Notify({});
 }
 
+void LiveGroup::OnImage(const cluster::ImageDelta& delta) {
+  if (share_ && !members_.ended()) return share_->OnImage(&delta);
+  LookAtTopics();
+  members_.OnImage(delta);
+}
+
 void LiveGroup::End(ErrorCode error) {
   account_.Close();
   members_.End(error);
+  if (share_) share_->End(error);
 }
 
 absl::Status LiveGroup::Admit(const std::string& principal) {
@@ -126,6 +114,7 @@ absl::Status LiveGroup::Admit(const std::string& principal) {
 
 uint64_t LiveGroup::StoredBytes() const {
   if (!exists()) return 0;
+  if (share_) return share_->StoredBytes();
   // The group's znode, its state, and the parent of its offsets.
   return 3 * kZnodeBytes + name_.size() + offsets_.StoredBytes() + members_.StoredBytes();
 }
@@ -154,7 +143,7 @@ void LiveGroup::SaveCreator() {
 }
 
 void LiveGroup::Notify(const Change& change) const {
-  if (world_->listener) world_->listener(*this, change);
+  if (world_->listener && !share_) world_->listener(*this, change);
 }
 
 bool LiveGroup::exists() const {
@@ -163,10 +152,12 @@ bool LiveGroup::exists() const {
 }
 
 std::string_view LiveGroup::state_name() const {
+  if (share_) return share_->state_name();
   return classic() != nullptr ? GroupStateName(classic()->state()) : consumer()->state_name();
 }
 
 std::string_view LiveGroup::protocol_type() const {
+  if (share_) return kShareProtocolType;
   return classic() != nullptr ? classic()->protocol_type() : kConsumerProtocolType;
 }
 
@@ -411,13 +402,15 @@ void LiveGroup::SettleRemoval(OpenRemoval* open, const std::vector<StagedRemoval
 void LiveGroup::Delete(absl::AnyInvocable<void(ErrorCode)> reply) {
   if (!members_.empty() || !offsets_.pending().empty())
     return reply(members_.ended() ? ErrorCode::kCoordinatorNotAvailable : ErrorCode::kNonEmptyGroup);
+  if (share_ && !share_->members().empty()) return reply(ErrorCode::kNonEmptyGroup);
+  if (share_ && !share_->idle()) return reply(ErrorCode::kCoordinatorLoadInProgress);
   End(ErrorCode::kCoordinatorNotAvailable);
   struct Open {
     absl::AnyInvocable<void(ErrorCode)> reply;
     size_t steps = 0;
     ErrorCode error = ErrorCode::kNone;
   };
-  std::vector<Offsets::Removal> removals = offsets_.RemoveGroup();
+  std::vector<Offsets::Removal> removals = share_ ? share_->RemoveGroup() : offsets_.RemoveGroup();
   auto open = std::make_shared<Open>(Open{std::move(reply), removals.size()});
   for (Offsets::Removal& removal : removals) {
     const auto done = [this, open](ErrorCode error) {
@@ -456,6 +449,10 @@ void LiveGroup::Expire() {
   if (standing_ != Standing::kGood || open_writes_ > 0 || !exists() || !offsets_.pending().empty()) return;
   const int64_t retention_ms = absl::ToInt64Milliseconds(world_->options->offsets_retention);
   const int64_t expired_ms = world_->clock->WallMillis() - retention_ms;
+  if (share_) {
+    if (member_count() == 0 && share_->empty_since_ms() <= expired_ms) Delete([](ErrorCode) {});
+    return;
+  }
   const bool is_empty = members_.empty();
   if (!is_empty && classic() != nullptr && classic()->state() != GroupState::kStable) return;
   const std::optional<std::set<std::string>> subscribed = members_.SubscribedTopics();
@@ -478,6 +475,7 @@ void LiveGroup::CheckInvariants() const {
   SYNOD_CHECK(standing_ == Standing::kGood || members_.ended()) << name_;
   members_.CheckInvariants(/*writing=*/open_writes_ > 0);
   offsets_.CheckInvariants(/*settled=*/open_writes_ == 0);
+  if (share_) share_->CheckInvariants();
 }
 
 }  // namespace synod::broker::group

@@ -1,4 +1,5 @@
-// A group that this broker coordinates now: its members, and its offsets with their writes.
+// A group that this broker coordinates now: its members, and its offsets with their writes. A share group has
+// neither here, but a ShareGroup.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include "broker/group/membership.h"
 #include "broker/group/offsets.h"
 #include "broker/group/requests.h"
+#include "broker/group/share/share_group.h"
 #include "broker/group/stored_group.h"
 #include "broker/group/world.h"
 
@@ -29,6 +31,8 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   // Before a request that would create the group: charges it to `principal`. Errors: as Budget::Admit, and never for a
   // group that exists.
   absl::Status Admit(const std::string& principal);
+  // REQUIRES: it does not exist yet.
+  void BecomeShareGroup() { StartShareGroup({{.creator = account_.user()}}); }
 
   // Answered when all of it is durable. Errors of a partition: as Group::MayCommit and WriteQueue,
   // kUnknownTopicOrPartition, kOffsetMetadataTooLarge, kPolicyViolation (Admit). With an admission also
@@ -43,8 +47,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   // The group and all it committed. kNonEmptyGroup, also with pending offsets; as WriteQueue.
   void Delete(absl::AnyInvocable<void(ErrorCode)> reply);
 
-  // Removes offsets of topics that are gone, or live another life, by the image.
-  void LookAtTopics();
+  void OnImage(const cluster::ImageDelta& delta);
   // Removes what nobody needed for offsets_retention, at last the group. Now and then.
   void Expire();
 
@@ -62,16 +65,22 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
 
   const std::string& name() const { return name_; }
   slots::SlotClaim claim() const { return claim_; }
-  // Exactly one of them is not null.
-  const Group* classic() const { return members_.classic(); }
+  // Exactly one of these three is not null.
+  const Group* classic() const { return share_ ? nullptr : members_.classic(); }
   const ConsumerGroup* consumer() const { return members_.consumer(); }
+  ShareGroup* share() const { return share_.get(); }
+  std::string_view type_name() const { return share_ ? "share" : classic() != nullptr ? "classic" : "consumer"; }
   std::string_view state_name() const;
   std::string_view protocol_type() const;
   size_t member_count() const {
+    if (share_) return share_->members().size();
     return classic() != nullptr ? classic()->members().size() : consumer()->roster().size();
   }
-  int32_t epoch() const { return classic() != nullptr ? classic()->generation() : consumer()->epoch(); }
-  // A group of either kind, as tools for classic groups expect it.
+  int32_t epoch() const {
+    if (share_) return share_->epoch();
+    return classic() != nullptr ? classic()->generation() : consumer()->epoch();
+  }
+  // As tools for classic groups expect it. REQUIRES: it is no share group.
   Generation ClassicView() const;
   const Offsets& offsets() const { return offsets_; }
   // An estimate of the ensemble's memory for it. Visits every member and offset.
@@ -86,6 +95,9 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
 
   // Counts the write as open until `done` ran, and keeps this alive.
   void Write(std::vector<cluster::Write> writes, slots::WriteQueue::Done done, size_t removes = 0);
+  // Removes offsets of topics that are gone, or live another life, by the image.
+  void LookAtTopics();
+  void StartShareGroup(StoredShareGroup stored);
   void SaveCreator();
   void Notify(const Change& change) const;
   ErrorCode CheckOffset(const cluster::TopicInfo* info, const Commit::Partition& partition) const;
@@ -103,6 +115,7 @@ class LiveGroup : public std::enable_shared_from_this<LiveGroup> {
   const slots::SlotClaim claim_;
   Membership members_;
   Offsets offsets_;
+  std::unique_ptr<ShareGroup> share_;
   Budget::Account account_;
   bool creator_unsaved_ = false;
   Standing standing_ = Standing::kGood;

@@ -22,10 +22,7 @@ void Slots::OnImage(const cluster::ImageDelta& delta) {
   if (delta.topics.empty() && !delta.quarantine && !delta.acls) return;
   std::vector<LiveGroup*> groups;
   All(&groups);
-  for (LiveGroup* const group : groups) {
-    group->LookAtTopics();
-    group->members().OnImage(delta);
-  }
+  for (LiveGroup* const group : groups) group->OnImage(delta);
 }
 
 void Slots::OnReleased(int32_t number, ErrorCode error) {
@@ -64,10 +61,18 @@ void Slots::ListSoon(const slots::Tenure& tenure) {
   if (to_list_.size() > 1) return;
   world_->executor->Post(scope_.Bind([this] {
     store_->List(std::string(cluster::kGroupsPath), false,
-                 scope_.Bind([this, tenures = std::exchange(to_list_, {})](const cluster::Store::Children& names) {
-                   SeatGroups(tenures, names);
+                 scope_.Bind([this, tenures = std::exchange(to_list_, {})](cluster::Store::Children names) {
+                   names ? ListShareGroups(tenures, *std::move(names)) : SeatGroups(tenures, names);
                  }));
   }));
+}
+
+void Slots::ListShareGroups(const std::vector<slots::Tenure>& tenures, cluster::Store::Children::value_type others) {
+  store_->List(std::string(cluster::kSharesPath), false,
+               scope_.Bind([this, tenures, others = std::move(others)](cluster::Store::Children names) {
+                 if (names) names->insert(names->end(), others.begin(), others.end());
+                 SeatGroups(tenures, names);
+               }));
 }
 
 void Slots::SeatGroups(const std::vector<slots::Tenure>& tenures, const cluster::Store::Children& names) {

@@ -77,6 +77,7 @@ class Slots {
   };
 
   void ListSoon(const slots::Tenure& tenure);
+  void ListShareGroups(const std::vector<slots::Tenure>& tenures, cluster::Store::Children::value_type others);
   void SeatGroups(const std::vector<slots::Tenure>& tenures, const cluster::Store::Children& names);
   void ReadMore();
   void Read(const slots::Tenure& tenure, const std::string& group);

@@ -54,13 +54,13 @@ void TakeState(const ReadingPtr& reading, const std::string& state) {
                        });
 }
 
-void TakeMember(const ReadingPtr& reading, const std::string& name, const std::string& data) {
+void TakeMember(const ReadingPtr& reading, const std::string& name, const std::string& data, StoredMembers* members) {
   uint64_t number = 0;
   if (!absl::SimpleAtoi(name, &number)) return;
   absl::StatusOr<MemberRecord> member = DecodeMember(data);
   if (!member.ok())
     SLOG_WARN_LIMITED("group {}: the znode of member {} is malformed, so it must rejoin", reading->group, name);
-  reading->stored->members[number] = member.ok() ? std::optional(*std::move(member)) : std::nullopt;
+  (*members)[number] = member.ok() ? std::optional(*std::move(member)) : std::nullopt;
 }
 
 void ReadTopic(const ReadingPtr& reading, const std::string& topic, const std::string& id_text) {
@@ -76,6 +76,31 @@ void ReadTopic(const ReadingPtr& reading, const std::string& topic, const std::s
                        });
 }
 
+void ReadShareGroup(const ReadingPtr& reading, const std::string& data) {
+  const absl::StatusOr<cluster::ShareGroupState> state = cluster::DecodeShareGroupState(data);
+  if (!state.ok()) SLOG_WARN_LIMITED("group {}: its znode is malformed, so its members must rejoin", reading->group);
+  StoredShareGroup* const share =
+      &reading->stored->share.emplace(StoredShareGroup{state.value_or(cluster::ShareGroupState())});
+  reading->stored->creator = share->state.creator;
+  reading->open += 2;
+  reading->store->List(cluster::ShareMembersPath(reading->group), true,
+                       [reading, share](const cluster::Store::Children& members) {
+                         if (members) {
+                           for (const auto& [name, value] : *members)
+                             TakeMember(reading, name, value.data, &share->members);
+                         }
+                         Answered(reading, members.has_value());
+                       });
+  reading->store->List(cluster::ShareTopicsPath(reading->group), true,
+                       [reading, share](const cluster::Store::Children& topics) {
+                         for (const auto& [name, value] : topics.value_or(cluster::Store::Children::value_type())) {
+                           if (TopicId id; TopicId::Parse(name, &id))
+                             share->topics[id] = cluster::DecodeShareTopic(value.data).value_or(cluster::ShareTopic());
+                         }
+                         Answered(reading, topics.has_value());
+                       });
+}
+
 }  // namespace
 
 void ReadGroup(cluster::Store* store, const std::string& group,
@@ -88,7 +113,7 @@ void ReadGroup(cluster::Store* store, const std::string& group,
   reading->open = 5;
   store->List(MembersPath(group), true, [reading](const cluster::Store::Children& members) {
     if (members) {
-      for (const auto& [name, value] : *members) TakeMember(reading, name, value.data);
+      for (const auto& [name, value] : *members) TakeMember(reading, name, value.data, &reading->stored->members);
     }
     Answered(reading, members.has_value());
   });
@@ -101,10 +126,12 @@ void ReadGroup(cluster::Store* store, const std::string& group,
     }
     Answered(reading, pending.has_value());
   });
-  store->Read({cluster::GroupStatePath(group), cluster::GroupPath(group)},
+  store->Read({cluster::GroupStatePath(group), cluster::ShareGroupPath(group), cluster::GroupPath(group)},
               [reading](const cluster::Store::Values& values) {
                 if (values && values->back()) reading->stored->creator = values->back()->data;
                 if (values && values->front()) TakeState(reading, values->front()->data);
+                // Both exist only if a release without share groups has given the name to a consumer group.
+                if (values && (*values)[1] && !values->back()) ReadShareGroup(reading, (*values)[1]->data);
                 Answered(reading, values.has_value());
               });
   store->List(PartsPath(group), false, [reading](const cluster::Store::Children& sets) {

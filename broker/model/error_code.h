@@ -112,8 +112,12 @@ namespace synod::broker {
   ROW(kMismatchedEndpointType,             114, "MISMATCHED_ENDPOINT_TYPE") \
   ROW(kUnsupportedEndpointType,            115, "UNSUPPORTED_ENDPOINT_TYPE") \
   ROW(kTransactionAbortable,               120, "TRANSACTION_ABORTABLE") \
+  ROW(kInvalidRecordState,                 121, "INVALID_RECORD_STATE") \
+  ROW(kShareSessionNotFound,               122, "SHARE_SESSION_NOT_FOUND") \
+  ROW(kInvalidShareSessionEpoch,           123, "INVALID_SHARE_SESSION_EPOCH") \
   ROW(kInvalidRegularExpression,           128, "INVALID_REGULAR_EXPRESSION") \
-  ROW(kRebootstrapRequired,                129, "REBOOTSTRAP_REQUIRED")
+  ROW(kRebootstrapRequired,                129, "REBOOTSTRAP_REQUIRED") \
+  ROW(kShareSessionLimitReached,           133, "SHARE_SESSION_LIMIT_REACHED")
 // clang-format on
 
 enum class ErrorCode : int16_t {

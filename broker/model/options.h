@@ -11,12 +11,14 @@
 
 namespace synod::broker {
 
-// A setting of consumer groups (KIP-848) that each group may override within bounds.
-struct GroupDuration {
-  absl::Duration value;
-  absl::Duration min;
-  absl::Duration max;
+// A setting that each group may override within bounds.
+template <typename T>
+struct Bounded {
+  T value;
+  T min;
+  T max;
 };
+using GroupDuration = Bounded<absl::Duration>;
 
 struct ConsumerGroupOptions {
   // group.consumer.[min.|max.]session.timeout.ms, ...heartbeat.interval.ms and ...assignment.interval.ms
@@ -28,6 +30,20 @@ struct ConsumerGroupOptions {
   // group.consumer.migration.policy
   bool upgrade = true;
   bool downgrade = true;
+};
+
+// group.share.[min.|max.]NAME
+struct ShareGroupOptions {
+  static constexpr int32_t kRecordLocksMax = 10'000;
+
+  GroupDuration session_timeout{absl::Seconds(45), absl::Seconds(45), absl::Seconds(60)};   // session.timeout.ms
+  GroupDuration heartbeat_interval{absl::Seconds(5), absl::Seconds(5), absl::Seconds(15)};  // heartbeat.interval.ms
+  GroupDuration lock_duration{absl::Seconds(30), absl::Seconds(15), absl::Seconds(60)};     // record.lock.duration.ms
+  Bounded<int64_t> delivery_limit{5, 2, 10};                                                // delivery.count.limit
+  Bounded<int64_t> record_locks{2000, 100, 4000};  // partition.max.record.locks
+  int32_t max_size = 200;                          // group.share.max.size
+  int32_t max_sessions = 2000;                     // group.share.max.share.sessions
+  int32_t max_partitions = 250'000;                // synod.max.share.session.partitions, of all sessions together
 };
 
 struct BrokerOptions {
@@ -89,6 +105,7 @@ struct BrokerOptions {
       absl::Milliseconds(5);      // commits within it are one write to the ensemble (B8)
   int64_t groups_max_bytes = -1;  // synod.max.groups.bytes; 0: no budget; -1: a part of the ensemble's memory limit
   ConsumerGroupOptions consumer_groups;
+  ShareGroupOptions share_groups;
   // ---- transactions ----
   absl::Duration transaction_timeout_max = absl::Hours(1);           // transaction.max.timeout.ms
   absl::Duration transactional_id_expiration = absl::Hours(24 * 7);  // transactional.id.expiration.ms

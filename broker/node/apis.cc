@@ -8,6 +8,7 @@
 #include "broker/handlers/admin/brokers/log_dirs.h"
 #include "broker/handlers/authorization/admin_requests.h"
 #include "broker/handlers/metadata/read_only_topic.h"
+#include "broker/share/group_requests.h"
 
 namespace synod::broker::node {
 
@@ -43,11 +44,14 @@ Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::Group
       producer_ids_(data),
       groups_(data.image, groups),
       transactions_(data, peers, groups, &producer_ids_),
-      offsets_topic_({data.options, data.image, data.store, data.clock, data.loop, groups}) {
+      offsets_topic_({data.options, data.image, data.store, data.clock, data.loop, groups}),
+      shares_(data) {
   produce_.SetTransactions(transactions_.partitions());
   transactions_.Serve(dispatch);
   ServeRecords(throttler, dispatch);
   groups_.Serve(dispatch);
+  ServeShares(throttler, dispatch);
+  share::ServeGroupRequests(data, peers, groups, dispatch);
   admin->Serve(dispatch, {std::bind_front(CountGroups, groups),
                           std::bind_front(CountTransactionalIds, groups, transactions_.coordinator())});
 }
@@ -118,6 +122,17 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
                                                          Respond<DescribeLogDirsResponse> respond) {
     handlers::DescribeLogDirs(data_, request, std::move(respond));
   });
+}
+
+void Apis::ServeShares(users::Throttler* throttler, handlers::Dispatch* dispatch) {
+  using namespace protocol;
+  dispatch->Serve<ShareFetchRequest>({1, 2}, [this, throttler](const RequestInfo& info, ShareFetchRequest& request,
+                                                               Respond<ShareFetchResponse> respond) {
+    throttler->MeterShareFetch(info, &request, &respond);
+    shares_.Fetch(info, request, std::move(respond));
+  });
+  dispatch->Serve<ShareAcknowledgeRequest>({1, 2}, To(&shares_, &share::Sessions::Acknowledge));
+  dispatch->SetCloseListener([this](uint64_t connection) { shares_.OnConnectionClosed(connection); });
 }
 
 }  // namespace synod::broker::node

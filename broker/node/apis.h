@@ -14,6 +14,7 @@
 #include "broker/handlers/transactions/transactions.h"
 #include "broker/node/figures.h"
 #include "broker/offsets_topic/requests.h"
+#include "broker/share/sessions.h"
 #include "broker/users/throttler.h"
 
 namespace synod::broker::node {
@@ -29,15 +30,19 @@ class Apis {
   void OnRegistered() { producer_ids_.TakeAhead(); }
 
   const handlers::Fetch& fetch() const { return fetch_; }
+  const share::Sessions& shares() const { return shares_; }
+  const handlers::DataParts& data() const { return data_; }
   transaction::Coordinator* transactions() { return transactions_.coordinator(); }
   TransactionCounts transaction_counts() const;
   void CheckInvariants() const {
     fetch_.CheckInvariants();
+    shares_.CheckInvariants();
     transactions_.CheckInvariants();
   }
 
  private:
   void ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatch);
+  void ServeShares(users::Throttler* throttler, handlers::Dispatch* dispatch);
 
   const handlers::DataParts data_;
   handlers::Produce produce_;
@@ -47,6 +52,7 @@ class Apis {
   handlers::Groups groups_;
   handlers::Transactions transactions_;
   offsets_topic::Requests offsets_topic_;
+  share::Sessions shares_;
 };
 
 }  // namespace synod::broker::node

@@ -1,6 +1,7 @@
 // What the node tells its operators (figures.h).
 #include "broker/node/figures.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,52 +14,24 @@
 #include "broker/access/acl_table.h"
 #include "broker/cluster/link_image.h"
 #include "broker/controller/election.h"
-#include "broker/handlers/metadata/live_leader.h"
+#include "broker/handlers/dispatch/gathering.h"
+#include "broker/handlers/records/log_bounds.h"
 #include "broker/node/node.h"
 #include "broker/protocol/consumer_assignment.h"
+#include "broker/share/positions.h"
 
 namespace synod::broker::node {
 namespace {
 
-// As timestamps in ListOffsets.
-constexpr int64_t kLatest = -1;
-constexpr int64_t kEarliest = -2;
 constexpr size_t kAssignedPartitionsMax = 100'000;  // of one member
-constexpr absl::Duration kOthersTellWithin = absl::Seconds(1);
 
-// Figures that wait for what others tell.
-struct Waiting {
-  Figures figures;
-  absl::AnyInvocable<void(Figures)> done;
-  size_t open = 1;
-  std::map<TopicPartition, int64_t> starts = {}, ends = {}, markers = {};
-
-  void Note(int64_t timestamp, const protocol::ListOffsetsResponse& response) {
-    std::map<TopicPartition, int64_t>& offsets = timestamp == kLatest ? ends : starts;
-    for (const auto& topic : response.topics) {
-      for (const auto& partition : topic.partitions) {
-        if (partition.error_code != 0) continue;
-        const TopicPartition name{topic.name, partition.partition_index};
-        offsets[name] = partition.offset;
-        if (timestamp == kLatest) markers[name] = partition.trailing_markers;
-      }
-    }
-  }
-  // One has told, or failed to.
-  void Close() {
-    if (--open > 0) return;
-    for (GroupOffset& offset : figures.group_offsets) {
-      const auto end = ends.find(offset.partition);
-      if (end != ends.end()) {
-        offset.end_offset = end->second;
-        offset.trailing_markers = markers[offset.partition];
-      }
-      const auto start = starts.find(offset.partition);
-      if (start != starts.end()) offset.start_offset = start->second;
-    }
-    done(std::move(figures));
-  }
-};
+ShareCounts CountShares(const share::Sessions& sessions) {
+  const share::ShareWorld& world = sessions.world();
+  const auto stalled = std::ranges::count(world.partitions, ErrorCode::kKafkaStorageError,
+                                          [](const auto& entry) { return entry.second->problem().error; });
+  return {sessions.size(),     sessions.refusals(),           world.delivered, world.given_up, world.queue.writes(),
+          world.failed_writes, static_cast<uint64_t>(stalled)};
+}
 
 // The partitions that have a commit or a member, with the commit. An assignment can name partitions that do not exist.
 std::map<TopicPartition, std::optional<int64_t>> PositionsOf(const group::LiveGroup& live,
@@ -113,6 +86,7 @@ Figures Node::GetFigures() const {
       static_cast<int32_t>(std::ranges::count_if(replicas_.quarantined(), unlisted)) - figures.partitions.truncated;
   figures.unacknowledged_losses = replicas_.unacknowledged_losses();
   CountGroups(&figures);
+  figures.shares = CountShares(apis_.shares());
   figures.links = links_.reports();
   figures.transactions = apis_.transaction_counts();
   for (const auto& [name, api] : dispatch_.figures())
@@ -226,34 +200,34 @@ void Node::CountGroups(Figures* figures) const {
 }
 
 void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done) const {
-  std::map<BrokerId, protocol::ListOffsetsRequest> requests;
-  std::set<TopicPartition> seen;
-  for (const GroupOffset& offset : figures.group_offsets) {
-    if (offset.led || !seen.insert(offset.partition).second) continue;
-    const cluster::PartitionInfo* const info = parts_.image->partition(offset.partition);
-    if (info == nullptr || !info->state.has_value()) continue;
-    const cluster::BrokerInfo* const leader = handlers::LiveLeader(*parts_.image, *info->state);
-    if (leader == nullptr) continue;
-    auto& topics = requests[leader->id].topics;
-    if (topics.empty() || topics.back().name != offset.partition.topic)
-      topics.emplace_back().name = offset.partition.topic;
-    topics.back().partitions.emplace_back().partition_index = offset.partition.partition;
+  const auto all = std::make_shared<handlers::Gathering<Figures>>(std::move(done));
+  all->response = std::move(figures);
+  std::set<TopicPartition> partitions;
+  for (const GroupOffset& offset : all->response.group_offsets) {
+    if (!offset.led) partitions.insert(offset.partition);
   }
-  const auto waiting = std::make_shared<Waiting>(Waiting{std::move(figures), std::move(done)});
-  for (auto& [leader, request] : requests) {
-    for (const int64_t timestamp : {kEarliest, kLatest}) {
-      for (auto& topic : request.topics) {
-        for (auto& asked : topic.partitions) asked.timestamp = timestamp;
-      }
-      ++waiting->open;
-      parts_.fetches->Call(leader, request, protocol::kPeerListOffsetsVersion, kOthersTellWithin,
-                           [waiting, timestamp](const auto& answer) {
-                             if (answer.ok()) waiting->Note(timestamp, **answer);
-                             waiting->Close();
-                           });
+  all->Open();
+  handlers::AskLogBounds(apis_.data(), parts_.fetches, partitions, [all](const handlers::LogBoundsMap& told) {
+    for (GroupOffset& offset : all->response.group_offsets) {
+      if (offset.led) continue;
+      const handlers::LogBounds& bounds = told.at(offset.partition);
+      if (bounds.start_offset) offset.start_offset = bounds.start_offset;
+      if (!bounds.end_offset) continue;
+      offset.end_offset = bounds.end_offset;
+      offset.trailing_markers = bounds.trailing_markers;
     }
+    all->Close();
+  });
+  std::vector<group::LiveGroup*> groups;
+  groups_.List(&groups);
+  share::TopicsOfGroups topics;
+  for (const group::LiveGroup* const live : groups) {
+    if (live->share() != nullptr) topics[live->name()] = live->share()->topics();
   }
-  waiting->Close();
+  share::ReadPositions(apis_.data(), parts_.fetches, topics, [all](std::vector<SharePosition> positions) {
+    all->response.share_positions = std::move(positions);
+    all->Close();
+  });
 }
 
 }  // namespace synod::broker::node

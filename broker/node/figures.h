@@ -10,6 +10,7 @@
 
 #include "broker/cluster/link_report.h"
 #include "broker/model/ids.h"
+#include "broker/model/share_position.h"
 #include "coordinator/base/latency_stats.h"
 
 namespace synod::broker::node {
@@ -71,6 +72,17 @@ struct GroupCounts {
   uint64_t stored_bytes = 0;
   uint64_t budget_bytes = 0;
   uint64_t refused = 0;
+};
+
+// Of share groups, as the leader of their partitions.
+struct ShareCounts {
+  uint64_t sessions = 0;
+  uint64_t refusals = 0;  // of sessions or their partitions, at a limit
+  uint64_t delivered = 0;
+  uint64_t given_up = 0;
+  uint64_t writes = 0;  // of a partition's progress
+  uint64_t failed_writes = 0;
+  uint64_t stalled = 0;  // partitions that members fetch, and whose log or progress cannot be read or stored
 };
 
 struct TransactionCounts {
@@ -180,6 +192,8 @@ struct Figures {
 
   cluster::LinkReports links;
   GroupCounts groups;
+  ShareCounts shares;
+  std::vector<SharePosition> share_positions;  // of the groups that it coordinates; Node::AskEndOffsets fills it
   TransactionCounts transactions;
   std::vector<GroupOffset> group_offsets;  // by group, topic, partition
   std::vector<LedPartition> led;           // by topic, partition

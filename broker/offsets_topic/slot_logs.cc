@@ -109,6 +109,7 @@ void SlotLogs::AppendGroupLater(const LiveGroup& live) {
 }
 
 void SlotLogs::AppendGroup(const LiveGroup& live, CompactedLog* log) const {
+  if (live.share() != nullptr) return;
   const bool deleted = live.standing() == LiveGroup::Standing::kDeleted;
   std::set<std::string> present;
   if (!deleted) {

@@ -281,7 +281,8 @@ def measure_struct(struct, nested):
     for field in struct.fields:
         optional = "optional" in field.cpp_type()
         value, given = (f"(*m.{field.name})", f"if (m.{field.name}) ") if optional else (f"m.{field.name}", "")
-        if field.list:
+        # A share group's acknowledgement may have a type for each record. Its handler bounds those.
+        if field.list and field.name != "acknowledge_types":
             lines.append(f"  {given}size->Count({value}.size(), name_bytes);")
         if field.struct or field.type == "str":
             each, element = (f"for (const auto& element : {value}) ", "element") if field.list else ("", value)

@@ -44,8 +44,8 @@ bool UsesTlsWith(const std::string& key, const BrokerConfig& config) {
 // Earlier releases started with any value of these keys, and their files keep working.
 bool StartsDespiteBadValue(std::string_view key) {
   return key.starts_with("compression.") || key == "log.roll.jitter.ms" || key == "max.decompressed.message.bytes" ||
-         key.starts_with("group.consumer.") || key.starts_with("controller.quota.") ||
-         key == "log.cleaner.backoff.ms" || key == "replica.selector.class" ||
+         key.starts_with("group.consumer.") || key.starts_with("group.share.") ||
+         key.starts_with("controller.quota.") || key == "log.cleaner.backoff.ms" || key == "replica.selector.class" ||
          (IsConnectionKey(key) && key != "max.connections");
 }
 

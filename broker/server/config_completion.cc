@@ -55,7 +55,7 @@ class Completion {
     SYNOD_RETURN_IF_ERROR(CompleteListeners(host_name_, &raw_));
     SYNOD_RETURN_IF_ERROR(CompleteSecurity(&raw_));
     SYNOD_RETURN_IF_ERROR(CompleteEnsembleSecurity(&raw_));
-    ReconcileConsumerGroups();
+    ReconcileGroups();
     if (raw_.Find("synod.absent.replica.wait.ms") == nullptr)
       config_.options.absent_replica_wait = config_.session_timeout;
     return CheckTogether();
@@ -77,23 +77,23 @@ class Completion {
   }
 
   // Kafka refuses these contradictions, but earlier releases of Synod started with them.
-  void ReconcileConsumerGroups() {
-    ConsumerGroupOptions& options = config_.options.consumer_groups;
-    if (options.heartbeat_interval.value >= options.session_timeout.value) {
-      config_.warnings.emplace_back(
-          "group.consumer.heartbeat.interval.ms must be less than group.consumer.session.timeout.ms; both have their "
-          "defaults");
-      options.heartbeat_interval = ConsumerGroupOptions().heartbeat_interval;
-      options.session_timeout = ConsumerGroupOptions().session_timeout;
-    }
-    for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
-      GroupDuration& duration = options.*setting.of_broker;
-      if (duration.min <= duration.value && duration.value <= duration.max) continue;
-      config_.warnings.push_back(absl::StrCat(setting.BrokerKey(), " (", absl::FormatDuration(duration.value),
-                                              ") is not between ", setting.BrokerKey("min."), " and ",
-                                              setting.BrokerKey("max."), "; the bounds are widened to include it"));
-      duration.min = std::min(duration.min, duration.value);
-      duration.max = std::max(duration.max, duration.value);
+  void ReconcileGroups() {
+    const auto reconcile = [this]<typename Options>(const char* prefix, Options* options) {
+      if (options->heartbeat_interval.value < options->session_timeout.value) return;
+      config_.warnings.push_back(absl::StrCat(prefix, "heartbeat.interval.ms must be less than ", prefix,
+                                              "session.timeout.ms; both have their defaults"));
+      options->heartbeat_interval = Options().heartbeat_interval;
+      options->session_timeout = Options().session_timeout;
+    };
+    reconcile("group.consumer.", &config_.options.consumer_groups);
+    reconcile("group.share.", &config_.options.share_groups);
+    for (const cluster::GroupSetting& setting : cluster::NumericGroupSettings()) {
+      const auto [value, min, max] = setting.of_broker(config_.options);
+      if (min <= value && value <= max) continue;
+      config_.warnings.push_back(absl::StrCat(setting.BrokerKey(), " (", value, ") is not between ",
+                                              setting.BrokerKey("min."), " and ", setting.BrokerKey("max."),
+                                              "; the bounds are widened to include it"));
+      setting.set(&config_.options, {value, std::min(min, value), std::max(max, value)});
     }
   }
 

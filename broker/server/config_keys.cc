@@ -142,18 +142,27 @@ void AddGroups(BrokerOptions* o, Setters* setters) {
   });
 }
 
-void AddConsumerGroups(ConsumerGroupOptions* o, Setters* setters) {
+void AddConsumerAndShareGroups(BrokerOptions* o, Setters* setters) {
   setters->merge(Setters{
-      {"group.consumer.max.size", Integer(&o->max_size, 1, kInt32Max)},
-      {"group.consumer.assignors", AssignorNames(&o->assignors)},
-      {"group.consumer.migration.policy", MigrationPolicy(o)},
+      {"group.consumer.max.size", Integer(&o->consumer_groups.max_size, 1, kInt32Max)},
+      {"group.consumer.assignors", AssignorNames(&o->consumer_groups.assignors)},
+      {"group.consumer.migration.policy", MigrationPolicy(&o->consumer_groups)},
+      {"group.share.max.size", Integer(&o->share_groups.max_size, 1, 1000)},
+      {"group.share.max.share.sessions", Integer(&o->share_groups.max_sessions, 1, kInt32Max)},
+      {"synod.max.share.session.partitions", Integer(&o->share_groups.max_partitions, 1, kInt32Max)},
   });
-  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
-    GroupDuration* const duration = &(o->*setting.of_broker);
-    const int64_t least = duration == &o->assignment_interval ? 0 : 1;
-    setters->emplace(setting.BrokerKey(), Millis(&duration->value, least));
-    setters->emplace(setting.BrokerKey("min."), Millis(&duration->min, least));
-    setters->emplace(setting.BrokerKey("max."), Millis(&duration->max, least));
+  for (const cluster::GroupSetting& setting : cluster::NumericGroupSettings()) {
+    const auto add = [&](const char* bound, int64_t Bounded<int64_t>::*field) {
+      setters->emplace(setting.BrokerKey(bound),
+                       runtime::IntegerWith(setting.least, setting.most, [o, &setting, field](int64_t value) {
+                         Bounded<int64_t> bounds = setting.of_broker(*o);
+                         bounds.*field = value;
+                         setting.set(o, bounds);
+                       }));
+    };
+    add("", &Bounded<int64_t>::value);
+    add("min.", &Bounded<int64_t>::min);
+    add("max.", &Bounded<int64_t>::max);
   }
 }
 
@@ -224,7 +233,7 @@ runtime::KeyTable MakeKeyTable(BrokerConfig* config) {
   AddTopics(&config->options, &setters);
   AddReplication(&config->options, &setters);
   AddGroups(&config->options, &setters);
-  AddConsumerGroups(&config->options.consumer_groups, &setters);
+  AddConsumerAndShareGroups(&config->options, &setters);
   AddTransactions(&config->options, &setters);
   AddDoors(config, &setters);
   std::vector<std::string> other_keys = {"broker.id", "listeners",         "advertised.listeners",

@@ -21,7 +21,6 @@ constexpr std::string_view kMetrics = "metrics are served at /metrics on the adm
 constexpr std::string_view kOffsets =
     "committed offsets are stored in the ensemble; __consumer_offsets is a read-only view of them";
 constexpr std::string_view kTransactions = "transactions are stored in the ensemble, and always verified";
-constexpr std::string_view kNewGroups = "share groups and streams groups are not supported";
 constexpr std::string_view kDynamic = "set replication throttles on the running cluster, with kafka-configs";
 constexpr std::string_view kTiered =
     "tiered storage is not supported, so records in remote storage would be unreadable; remove this key if there are "
@@ -131,9 +130,9 @@ constexpr runtime::IneffectiveKey kTable[] = {
      "the classic and consumer protocols are always served, and no others"},
     {"group.coordinator.*", "", kOneLoop},
     {"group.consumer.*", "", "consumer groups have no such setting in Synod"},
-    {"group.share.*", "", kNewGroups},
-    {"group.streams.*", "", kNewGroups},
-    {"share.*", "", kNewGroups},
+    {"group.share.*", "", "share groups have one assignor, and are enabled by the feature share.groups"},
+    {"group.streams.*", "", "streams groups are not supported"},
+    {"share.*", "", "the state of share groups is stored in the ensemble"},
 
     // transactions
     {"transaction.*", "", kTransactions},

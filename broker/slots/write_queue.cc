@@ -12,8 +12,7 @@ namespace {
 using cluster::Write;
 using cluster::WriteResult;
 
-// The ensemble deletes 5,000 nodes in one transaction at most, and takes as many operations.
-constexpr size_t kMaxRemoves = 4000;
+// The ensemble takes 5,000 operations in one transaction.
 constexpr size_t kMaxTrees = 700;  // up to six operations each
 
 size_t TreesOf(const std::vector<Write>& writes) {

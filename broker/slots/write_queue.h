@@ -50,6 +50,7 @@ class WriteQueue {
   // Store::kMaxBytes. `done` never runs inside this call.
   void Add(SlotClaim claim, std::vector<cluster::Write> writes, Done done, size_t removes = 0);
   static constexpr size_t kMaxWrites = 500;
+  static constexpr size_t kMaxRemoves = 4000;  // the ensemble deletes 5,000 nodes in one transaction at most
   // What was added so far does not wait for the end of the interval.
   void Hurry();
   // The claim is given up: whoever waits for writes under it is told `error` now. What is on its way may still be done.

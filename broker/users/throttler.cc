@@ -17,7 +17,8 @@ std::optional<Quota> QuotaOf(const QuotaTable& table, std::string_view user, std
   return table.Find(user, client_id);
 }
 
-size_t RecordBytes(const protocol::FetchResponse& response) {
+template <typename Response>
+size_t RecordBytes(const Response& response) {
   size_t bytes = 0;
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) bytes += partition.records ? partition.records->size() : 0;
@@ -137,14 +138,15 @@ void Throttler::MeterProduce(const handlers::RequestInfo& info, handlers::Respon
   Meter(&produce_, *quota, request_bytes, respond);
 }
 
-bool Throttler::MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
-                           handlers::Respond<protocol::FetchResponse>* respond) {
-  if (request->replica_state.has_value() && request->replica_state->replica_id >= 0) return true;
+template <typename Request>
+bool Throttler::MeterRecords(const handlers::RequestInfo& info, Request* request,
+                             handlers::Respond<typename Request::Response>* respond) {
+  using Response = typename Request::Response;
   const std::optional<Quota> quota = QuotaOf(fetch_.quotas, info.principal, info.client_id);
   if (!quota) return true;
   // Otherwise every new connection would get records, however far the client is over its quota.
   if (const int32_t ms = ThrottleMs(&fetch_, *quota, clock_->Monotonic()); ms > 0) {
-    *respond = [ms, next = std::move(*respond)](protocol::FetchResponse empty) mutable {
+    *respond = [ms, next = std::move(*respond)](Response empty) mutable {
       empty.throttle_time_ms = ms;
       next(empty);
     };
@@ -152,8 +154,19 @@ bool Throttler::MeterFetch(const handlers::RequestInfo& info, protocol::FetchReq
   }
   const double burst = std::max(fetch_.meters.Burst(quota->rate), 1.0);
   if (burst < request->max_bytes) request->max_bytes = static_cast<int32_t>(burst);
-  Meter(&fetch_, *quota, &RecordBytes, respond);
+  Meter(&fetch_, *quota, &RecordBytes<Response>, respond);
   return true;
+}
+
+bool Throttler::MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
+                           handlers::Respond<protocol::FetchResponse>* respond) {
+  if (request->replica_state.has_value() && request->replica_state->replica_id >= 0) return true;
+  return MeterRecords(info, request, respond);
+}
+
+void Throttler::MeterShareFetch(const handlers::RequestInfo& info, protocol::ShareFetchRequest* request,
+                                handlers::Respond<protocol::ShareFetchResponse>* respond) {
+  if (!MeterRecords(info, request, respond)) request->max_records = 0;
 }
 
 }  // namespace synod::broker::users

@@ -50,6 +50,9 @@ class Throttler {
   // quota already, and must be answered without records; `respond` adds the delay. Followers are exempt.
   bool MeterFetch(const handlers::RequestInfo& info, protocol::FetchRequest* request,
                   handlers::Respond<protocol::FetchResponse>* respond);
+  // The same for a share group. Over the quota, the request is changed so that it only acknowledges.
+  void MeterShareFetch(const handlers::RequestInfo& info, protocol::ShareFetchRequest* request,
+                       handlers::Respond<protocol::ShareFetchResponse>* respond);
 
   // Null if the client has neither a request_percentage nor a controller_mutation_rate.
   std::shared_ptr<handlers::RequestQuota> QuotaOfRequest(std::string_view principal, std::string_view client_id);
@@ -64,6 +67,10 @@ class Throttler {
 
   template <typename Response, typename BytesOf>
   void Meter(Direction* direction, const Quota& quota, BytesOf bytes_of, handlers::Respond<Response>* respond);
+
+  template <typename Request>
+  bool MeterRecords(const handlers::RequestInfo& info, Request* request,
+                    handlers::Respond<typename Request::Response>* respond);
 
   const Clock* const clock_;
   const absl::Duration request_throttle_max_;

@@ -58,6 +58,7 @@ const std::vector<std::string_view> kDeterministic = {
     "broker/replication/",
     "broker/slots/",
     "broker/group/",
+    "broker/share/",
     "broker/transaction/",
     "broker/controller/",
     "broker/links/",

@@ -143,7 +143,7 @@ std::vector<Finding> CheckDocuments(const std::vector<SourceFile>& documents, co
 }
 
 std::set<std::string> StatedRules(std::string_view document) {
-  static const std::regex kStated(R"(^- \*\*([ABCDGKLMSTW][1-9][0-9]?|P[1-9])\b)");
+  static const std::regex kStated(R"(^- \*\*([ABCDGKLMQSTW][1-9][0-9]?|P[1-9])\b)");
   std::set<std::string> stated;
   for (const std::string& line : SplitLines(document)) {
     std::smatch match;
@@ -153,7 +153,7 @@ std::set<std::string> StatedRules(std::string_view document) {
 }
 
 std::set<std::string> CitedRules(std::string_view text) {
-  static const std::regex kRule(R"(\b([ABCDGKLMSTW][1-9][0-9]?|P[1-9])\b)");
+  static const std::regex kRule(R"(\b([ABCDGKLMQSTW][1-9][0-9]?|P[1-9])\b)");
   std::set<std::string> cited;
   for (auto it = std::cregex_iterator(text.data(), text.data() + text.size(), kRule); it != std::cregex_iterator();
        ++it)

@@ -26,7 +26,8 @@ void Journal::Flush() {
       continue;
     }
     bytes += item.write->path.size() + item.write->data.size();
-    if (bytes > cluster::Store::kMaxBytes / 2 && !writes.empty()) break;
+    const bool full = bytes > cluster::Store::kMaxBytes / 2 || removes + item.removes > slots::WriteQueue::kMaxRemoves;
+    if (full && !writes.empty()) break;
     removes += item.removes;
     writes.push_back(*std::move(item.write));
   }

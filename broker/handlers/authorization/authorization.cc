@@ -74,7 +74,14 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     GroupMemberRow<protocol::SyncGroupRequest>(),
     GroupMemberRow<protocol::HeartbeatRequest>(),
     GroupMemberRow<protocol::LeaveGroupRequest>(),
-    GroupMemberRow<protocol::ShareGroupHeartbeatRequest>(),
+
+    RuleOf<protocol::ShareGroupHeartbeatRequest>(),
+    RuleOf<protocol::ShareGroupDescribeRequest>(),
+    RuleOf<protocol::ShareFetchRequest>(),
+    RuleOf<protocol::ShareAcknowledgeRequest>(),
+    RuleOf<protocol::DescribeShareGroupOffsetsRequest>(),
+    RuleOf<protocol::AlterShareGroupOffsetsRequest>(),
+    RuleOf<protocol::DeleteShareGroupOffsetsRequest>(),
 
     RuleOf<protocol::AddPartitionsToTxnRequest>(),
     RuleOf<protocol::AddOffsetsToTxnRequest>(),

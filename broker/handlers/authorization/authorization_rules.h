@@ -31,6 +31,14 @@ void Authorize(Caller& caller, Call<protocol::ListGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DeleteGroupsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ConsumerGroupHeartbeatRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ConsumerGroupDescribeRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ShareGroupHeartbeatRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ShareGroupDescribeRequest>& call);
+// authorize_shares.cc
+void Authorize(Caller& caller, Call<protocol::ShareFetchRequest>& call);
+void Authorize(Caller& caller, Call<protocol::ShareAcknowledgeRequest>& call);
+void Authorize(Caller& caller, Call<protocol::DescribeShareGroupOffsetsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::AlterShareGroupOffsetsRequest>& call);
+void Authorize(Caller& caller, Call<protocol::DeleteShareGroupOffsetsRequest>& call);
 // authorize_transactions.cc
 void Authorize(Caller& caller, Call<protocol::AddPartitionsToTxnRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AddOffsetsToTxnRequest>& call);

@@ -1,4 +1,5 @@
 // Authorization of the APIs about consumer groups and their offsets.
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -71,6 +72,20 @@ void AuthorizeDescription(Caller& caller, Call<Request>& call, std::vector<std::
   });
 }
 
+template <typename Request>
+void AuthorizeHeartbeat(Caller& caller, Call<Request>& call) {
+  using Response = typename Request::Response;
+  if (!caller.Require(AclOperation::kRead, ResourceType::kGroup, call.request.group_id))
+    return call.respond(Failure<Response>(DenialCode(ResourceType::kGroup)));
+  if (!call.request.subscribed_topic_names) return Proceed(call);
+  for (const std::string& topic : *call.request.subscribed_topic_names) {
+    if (!caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic))
+      return call.respond(
+          Failure<Response>(DenialCode(ResourceType::kTopic), "not authorized to describe topic " + topic));
+  }
+  Proceed(call);
+}
+
 }  // namespace
 
 void Authorize(Caller& caller, Call<protocol::FindCoordinatorRequest>& call) {
@@ -140,16 +155,27 @@ void Authorize(Caller& caller, Call<protocol::ConsumerGroupDescribeRequest>& cal
 
 // The topics of a regex are filtered when the target assignment is computed (G8).
 void Authorize(Caller& caller, Call<protocol::ConsumerGroupHeartbeatRequest>& call) {
-  using Response = protocol::ConsumerGroupHeartbeatResponse;
-  if (!caller.Require(AclOperation::kRead, ResourceType::kGroup, call.request.group_id))
-    return call.respond(Failure<Response>(DenialCode(ResourceType::kGroup)));
-  if (!call.request.subscribed_topic_names) return Proceed(call);
-  for (const std::string& topic : *call.request.subscribed_topic_names) {
-    if (!caller.Require(AclOperation::kDescribe, ResourceType::kTopic, topic))
-      return call.respond(
-          Failure<Response>(DenialCode(ResourceType::kTopic), "not authorized to describe topic " + topic));
-  }
-  Proceed(call);
+  AuthorizeHeartbeat(caller, call);
+}
+
+void Authorize(Caller& caller, Call<protocol::ShareGroupHeartbeatRequest>& call) { AuthorizeHeartbeat(caller, call); }
+
+void Authorize(Caller& caller, Call<protocol::ShareGroupDescribeRequest>& call) {
+  using Response = protocol::ShareGroupDescribeResponse;
+  call.respond = [caller, respond = std::move(call.respond)](Response response) mutable {
+    const auto reads_hidden = [&caller](const Response::Groups::Members& member) {
+      return std::ranges::any_of(member.assignment.topic_partitions, [&caller](const auto& topic) {
+        return !caller.May(AclOperation::kDescribe, ResourceType::kTopic, topic.topic_name);
+      });
+    };
+    for (Response::Groups& group : response.groups) {
+      if (std::ranges::none_of(group.members, reads_hidden)) continue;
+      group = {DenialCode(ResourceType::kTopic),
+               "the group reads topics that this client is not authorized to describe", group.group_id};
+    }
+    respond(response);
+  };
+  AuthorizeDescription(caller, call, &call.request.group_ids);
 }
 
 void Authorize(Caller& caller, Call<protocol::ListGroupsRequest>& call) {

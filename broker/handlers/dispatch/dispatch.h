@@ -141,6 +141,11 @@ class Dispatch {
   // From now on every request reaches its handler through `gate`.
   void SetGate(std::unique_ptr<Gate> gate) { gate_ = std::move(gate); }
   uint64_t NextConnection() { return ++connections_; }
+  // `listener` gets Client::connection, and must not answer a request inside the call.
+  void SetCloseListener(absl::AnyInvocable<void(uint64_t)> listener) { on_closed_ = std::move(listener); }
+  void OnClosed(uint64_t connection) {
+    if (on_closed_ != nullptr) on_closed_(connection);
+  }
   // `describe` adds the cluster's features to every ApiVersions response.
   using DescribeFeatures =
       absl::AnyInvocable<void(const protocol::ApiVersionsRequest&, protocol::ApiVersionsResponse*)>;
@@ -190,6 +195,7 @@ class Dispatch {
   uint64_t connections_ = 0;
   DescribeFeatures features_;
   FindQuota find_quota_;
+  absl::AnyInvocable<void(uint64_t)> on_closed_;
   absl::AnyInvocable<bool() const> produce_backlogged_;
   std::map<std::string_view, ApiFigures> figures_;
   std::map<int16_t, Api> apis_;

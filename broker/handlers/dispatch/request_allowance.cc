@@ -89,6 +89,7 @@ RequestAllowance AllowanceFor(protocol::ApiKey api, const cluster::ClusterImage&
   const TopicTotals totals = AllowTopics(image, limits);
   switch (api) {
     case kOffsetFetch:
+    case kDescribeShareGroupOffsets:
       AllowOffsets(AllowCoordinated(counts.groups, &allowance), totals, limits);
       break;
     case kFindCoordinator:
@@ -96,6 +97,7 @@ RequestAllowance AllowanceFor(protocol::ApiKey api, const cluster::ClusterImage&
       [[fallthrough]];
     case kDescribeGroups:
     case kConsumerGroupDescribe:
+    case kShareGroupDescribe:
     case kDeleteGroups:
       AllowCoordinated(counts.groups, &allowance);
       break;

@@ -129,6 +129,16 @@ void RequestFailure::Fill(const protocol::ConsumerGroupDescribeRequest& request,
   Each(request.group_ids, &out->groups, kCopyGroup);
 }
 
+void RequestFailure::Fill(const protocol::ShareGroupDescribeRequest& request,
+                          protocol::ShareGroupDescribeResponse* out) {
+  Each(request.group_ids, &out->groups, kCopyGroup);
+}
+
+void RequestFailure::Fill(const protocol::DescribeShareGroupOffsetsRequest& request,
+                          protocol::DescribeShareGroupOffsetsResponse* out) {
+  Each(request.groups, &out->groups, [](const auto& asked, auto& entry) { entry.group_id = asked.group_id; });
+}
+
 void RequestFailure::Fill(const protocol::DeleteGroupsRequest& request, protocol::DeleteGroupsResponse* out) {
   Each(request.groups_names, &out->results, kCopyGroup);
 }

@@ -62,6 +62,9 @@ class RequestFailure {
   void Fill(const protocol::OffsetFetchRequest& request, protocol::OffsetFetchResponse* out);
   void Fill(const protocol::DescribeGroupsRequest& request, protocol::DescribeGroupsResponse* out);
   void Fill(const protocol::ConsumerGroupDescribeRequest& request, protocol::ConsumerGroupDescribeResponse* out);
+  void Fill(const protocol::ShareGroupDescribeRequest& request, protocol::ShareGroupDescribeResponse* out);
+  void Fill(const protocol::DescribeShareGroupOffsetsRequest& request,
+            protocol::DescribeShareGroupOffsetsResponse* out);
   void Fill(const protocol::DeleteGroupsRequest& request, protocol::DeleteGroupsResponse* out);
   void Fill(const protocol::CreateTopicsRequest& request, protocol::CreateTopicsResponse* out);
   void Fill(const protocol::DeleteTopicsRequest& request, protocol::DeleteTopicsResponse* out);

@@ -92,6 +92,11 @@ void DropRepeats(protocol::OffsetFetchRequest* request) {
   }
 }
 
+void DropRepeats(protocol::DescribeShareGroupOffsetsRequest* request) {
+  std::map<std::string, int> times;
+  std::erase_if(request->groups, [&times](const auto& group) { return !group.topics && ++times[group.group_id] > 2; });
+}
+
 // Adds to a counter for as long as it lives.
 class CountedEntries {
  public:
@@ -136,7 +141,7 @@ class RequestLimits final : public Gate {
         return Refuse(call, {allowance.error, *excess}, allowance.limits.entries + kRefusedEntriesMax);
       }
     }
-    if constexpr (Request::kKey == protocol::ApiKey::kOffsetFetch) DropRepeats(&request);
+    if constexpr (requires { DropRepeats(&request); }) DropRepeats(&request);
     if constexpr (Request::kKey == protocol::ApiKey::kFetch) LimitWait(size.entries, call);
     if (next_ != nullptr) return next_->Pass(call);
     call->handler(call->info, request, std::move(call->respond));

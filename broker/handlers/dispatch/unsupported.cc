@@ -19,8 +19,6 @@ struct UnsupportedFeature {
 
 constexpr UnsupportedFeature kSaslFeature = {ErrorCode::kUnsupportedSaslMechanism,
                                              "this listener does not use SASL: check the port and security.protocol"};
-constexpr UnsupportedFeature kShareGroupFeature = {ErrorCode::kUnsupportedVersion,
-                                                   "Synod does not support share groups: use a consumer group"};
 
 template <typename Response>
 Response Refusal(const UnsupportedFeature& feature) {
@@ -52,7 +50,6 @@ bool IsLibrdkafka(const RequestInfo& info) {
 
 void ServeUnsupported(Dispatch* dispatch) {
   // Announced, because clients that miss them in ApiVersions wait in silence or blame the broker's age.
-  ServeRefusal<protocol::ShareGroupHeartbeatRequest>(dispatch, kShareGroupFeature);
   ServeRefusal<protocol::SaslHandshakeRequest>(dispatch, kSaslFeature);
   ServeRefusal<protocol::SaslAuthenticateRequest>(dispatch, kSaslFeature);
   dispatch->Serve<protocol::DescribeDelegationTokenRequest>(

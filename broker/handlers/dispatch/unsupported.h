@@ -10,7 +10,7 @@
 
 namespace synod::broker::handlers {
 
-// Registers the refusals of SASL on other listeners and of share groups, and the empty list of delegation tokens.
+// Registers the refusals of SASL on other listeners, and the empty list of delegation tokens.
 void ServeUnsupported(Dispatch* dispatch);
 
 inline constexpr char kNoTransactions[] =

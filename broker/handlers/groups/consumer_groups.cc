@@ -47,22 +47,7 @@ group::ConsumerHeartbeat ToHeartbeat(const RequestInfo& info, const protocol::Co
   return heartbeat;
 }
 
-protocol::ConsumerGroupHeartbeatResponse ToResponse(const group::HeartbeatAnswer& answer) {
-  protocol::ConsumerGroupHeartbeatResponse response;
-  response.error_code = Code(answer.error);
-  response.error_message = NullIfEmpty(answer.message);
-  response.member_id = NullIfEmpty(answer.member_id);
-  response.member_epoch = answer.epoch;
-  response.heartbeat_interval_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(answer.interval));
-  if (!answer.assignment) return response;
-  response.assignment = protocol::ConsumerGroupHeartbeatResponse::Assignment();
-  auto& topics = response.assignment->topic_partitions;
-  for (const group::PartitionId& one : *answer.assignment) {
-    if (topics.empty() || topics.back().topic_id != one.topic) topics.push_back({one.topic});
-    topics.back().partitions.push_back(one.partition);
-  }
-  return response;
-}
+constexpr auto kToResponse = HeartbeatResponse<protocol::ConsumerGroupHeartbeatResponse>;
 
 void DescribeConsumers(const group::ConsumerGroup& consumers, ConsumerGroupDescription* out) {
   const auto describe = [&consumers](const group::Partitions& partitions, auto* assignment) {
@@ -122,18 +107,18 @@ std::vector<std::string> LimitRepeats(const std::vector<std::string>& names) {
 void ConsumerGroups::Heartbeat(const RequestInfo& info, const protocol::ConsumerGroupHeartbeatRequest& request,
                                Respond<protocol::ConsumerGroupHeartbeatResponse> respond) {
   if (info.version >= 1 && request.member_id.empty())
-    return respond(ToResponse({ErrorCode::kInvalidRequest, "the client must choose a member id"}));
+    return respond(kToResponse({ErrorCode::kInvalidRequest, "the client must choose a member id"}));
   if (const size_t entries = EntriesOf(request); entries > group::kMaxMemberBytes / 2) {
     return respond(
-        ToResponse({ErrorCode::kInvalidRequest,
-                    absl::StrCat("a member cannot have ", entries, " topics and partitions; use several groups")}));
+        kToResponse({ErrorCode::kInvalidRequest,
+                     absl::StrCat("a member cannot have ", entries, " topics and partitions; use several groups")}));
   }
   coordinator_->Heartbeat(
       request.group_id, ToHeartbeat(info, request),
       [knows_id = info.version >= 1, respond = std::move(respond)](group::HeartbeatAnswer answer) mutable {
         // librdkafka reads the id up to the next zero byte, which is the epoch's first only until a restore (K13).
         if (knows_id && answer.epoch >= 1 << 24) answer.member_id.clear();
-        respond(ToResponse(answer));
+        respond(kToResponse(answer));
       });
 }
 

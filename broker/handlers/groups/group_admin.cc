@@ -31,7 +31,8 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   found.port = -1;
   if (key_type > kTransactionKey) {
     found.error_code = Code(ErrorCode::kInvalidRequest);
-    found.error_message = "only group and transaction coordinators exist; Synod does not support share groups";
+    found.error_message =
+        "only group and transaction coordinators exist; the state of share groups is stored in the ensemble";
   } else if (key_type == kTransactionKey && !OffersTransactions(image) && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
@@ -117,7 +118,7 @@ void GroupAdmin::Describe(const RequestInfo& info, const protocol::DescribeGroup
       group.error_code = Code(error);
       // Clients of older versions may not know ConsumerGroupDescribe, so they get consumer groups here.
       const bool reports_missing = info.version >= 6;
-      if (live != nullptr && (live->classic() != nullptr || !reports_missing)) {
+      if (live != nullptr && live->share() == nullptr && (live->classic() != nullptr || !reports_missing)) {
         Fill(*live, info, &group);
       } else if (error == ErrorCode::kNone) {
         group.group_state = group::GroupStateName(group::GroupState::kDead);
@@ -142,7 +143,7 @@ void GroupAdmin::List(const RequestInfo&, const protocol::ListGroupsRequest& req
   response.error_code = Code(coordinator_->List(&groups));
   for (const group::LiveGroup* const live : groups) {
     const std::string_view state = live->state_name();
-    const std::string_view type = live->classic() != nullptr ? "classic" : "consumer";
+    const std::string_view type = live->type_name();
     if (!request.states_filter.empty() && !Contains(request.states_filter, state)) continue;
     if (!request.types_filter.empty() && !Contains(request.types_filter, type)) continue;
     response.groups.push_back(

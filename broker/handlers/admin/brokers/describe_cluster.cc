@@ -55,6 +55,7 @@ void CompleteApiVersions(const cluster::ClusterImage& image, BrokerId self, cons
   // Level 2 makes Java 4 and franz-go use the protocol of KIP-890.
   if (image.features().enabled.contains(cluster::kTransactionsFeature)) publish("transaction.version", 2);
   if (cluster::IsInForce(image, cluster::kConsumerGroupsFeature)) publish("group.version", 1);
+  if (cluster::IsInForce(image, cluster::kShareGroupsFeature)) publish("share.version", 1);
   if (cluster::IsInForce(image, cluster::kAclRangesFeature)) publish(cluster::kAclRangesApiFeature, 1);  // for links
 }
 

@@ -57,6 +57,8 @@ const std::vector<Row>& Rows() {
       Time("group.max.session.timeout.ms", kInt, ms, &Options::group_session_timeout_max),
       Plain("group.max.size", kInt, &Options::group_max_size),
       Time("group.min.session.timeout.ms", kInt, ms, &Options::group_session_timeout_min),
+      {"group.share.max.share.sessions", kInt, [](const Options& o) { return Text(o.share_groups.max_sessions); }},
+      {"group.share.max.size", kInt, [](const Options& o) { return Text(o.share_groups.max_size); }},
       Time("leader.imbalance.check.interval.seconds", kLong, absl::Seconds(1), &Options::leader_rebalance_interval),
       Time("log.cleaner.backoff.ms", kLong, ms, &Options::cleaner_backoff),
       Plain("log.dirs", kString, &Options::log_dirs),
@@ -89,15 +91,15 @@ std::vector<BrokerSetting> BrokerSettings(const BrokerOptions& options) {
     const bool is_default = value == row.text(defaults);
     settings.push_back({std::string(row.name), row.type, std::move(value), is_default});
   }
-  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
-    const auto add = [&](const char* bound, absl::Duration GroupDuration::*field) {
-      const absl::Duration value = options.consumer_groups.*setting.of_broker.*field;
-      settings.push_back({setting.BrokerKey(bound), kInt, absl::StrCat(absl::ToInt64Milliseconds(value)),
-                          value == defaults.consumer_groups.*setting.of_broker.*field});
+  for (const cluster::GroupSetting& setting : cluster::NumericGroupSettings()) {
+    const auto add = [&](const char* bound, int64_t Bounded<int64_t>::*field) {
+      const int64_t value = setting.of_broker(options).*field;
+      settings.push_back(
+          {setting.BrokerKey(bound), kInt, absl::StrCat(value), value == setting.of_broker(defaults).*field});
     };
-    add("", &GroupDuration::value);
-    add("min.", &GroupDuration::min);
-    add("max.", &GroupDuration::max);
+    add("", &Bounded<int64_t>::value);
+    add("min.", &Bounded<int64_t>::min);
+    add("max.", &Bounded<int64_t>::max);
   }
   return settings;
 }

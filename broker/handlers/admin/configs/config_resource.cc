@@ -35,7 +35,7 @@ const cluster::ConfigText& ConfigResource::Own(const cluster::ClusterImage& imag
 std::optional<std::string> ConfigResource::ProblemOf(const BrokerOptions& options,
                                                      const cluster::ConfigText& config) const {
   if (is_topic()) return cluster::ProblemOfTopicConfig(config);
-  if (type == Type::kGroup) return cluster::ProblemOfGroupConfig(options.consumer_groups, config);
+  if (type == Type::kGroup) return cluster::ProblemOfGroupConfig(options, config);
   cluster::ConfigText topic_defaults;
   for (const auto& [key, value] : config) {
     if (ProcessKey::Parse(key)) continue;  // ProcessSettings checks it

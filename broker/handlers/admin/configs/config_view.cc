@@ -159,21 +159,30 @@ std::vector<DescribedConfig> DescribeBroker(const AdminParts& parts, const Proce
 }
 
 std::vector<DescribedConfig> DescribeGroupConfig(const AdminParts& parts, const std::string& group) {
-  const auto text = [](absl::Duration time) { return std::to_string(absl::ToInt64Milliseconds(time)); };
-  const cluster::GroupSettings in_force = cluster::SettingsOfGroup(*parts.options, *parts.image, group);
-  const ConsumerGroupOptions defaults;
+  const std::map<std::string, std::string>& own = cluster::GroupConfig(*parts.image, group);
+  const BrokerOptions defaults;
   std::vector<DescribedConfig> out;
-  for (const cluster::GroupSetting& setting : cluster::kGroupSettings) {
+  for (const cluster::GroupSetting& setting : cluster::NumericGroupSettings()) {
     const std::string name = setting.Name();
-    const absl::Duration of_broker = (parts.options->consumer_groups.*setting.of_broker).value;
-    const absl::Duration standard = (defaults.*setting.of_broker).value;
+    const std::string of_broker = std::to_string(setting.of_broker(*parts.options).value);
+    const std::string standard = std::to_string(setting.of_broker(defaults).value);
     std::vector<ConfigLayer> layers;
-    if (cluster::GroupConfig(*parts.image, group).contains(name))
-      layers.push_back({name, text(in_force.*setting.of_group), kGroupSource});
-    if (of_broker != standard) layers.push_back({setting.BrokerKey(), text(of_broker), ConfigSource::kFile});
-    layers.push_back({setting.BrokerKey(), text(standard), ConfigSource::kDefault});
+    if (own.contains(name))
+      layers.push_back({name, std::to_string(setting.ValueIn(*parts.options, own)), kGroupSource});
+    if (of_broker != standard) layers.push_back({setting.BrokerKey(), of_broker, ConfigSource::kFile});
+    layers.push_back({setting.BrokerKey(), standard, ConfigSource::kDefault});
     out.push_back(Describe({name, cluster::ConfigType::kInt, "", "", setting.documentation}, name, layers));
   }
+  for (const cluster::GroupChoice& choice : cluster::GroupChoices()) {
+    std::vector<ConfigLayer> layers;
+    cluster::ShareSettings unused;
+    if (const auto set = own.find(choice.name); set != own.end() && choice.parse(set->second, &unused))
+      layers.push_back({choice.name, set->second, kGroupSource});
+    layers.push_back({choice.name, choice.standard, ConfigSource::kDefault});
+    const auto type = layers.back().value == "true" ? cluster::ConfigType::kBoolean : cluster::ConfigType::kString;
+    out.push_back(Describe({choice.name, type, "", "", choice.documentation}, choice.name, layers));
+  }
+  std::ranges::sort(out, {}, &DescribedConfig::name);
   return out;
 }
 

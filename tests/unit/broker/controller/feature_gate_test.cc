@@ -28,7 +28,7 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
   EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
   EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data,
             R"({"version":1,"enabled":["acl.ranges","consumer.groups","eligible.replicas","link.changes","log.dirs",)"
-            R"("purged.offset","topic.links","topic.undelete","transactions","undelete.groups"]})");
+            R"("purged.offset","share.groups","topic.links","topic.undelete","transactions","undelete.groups"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 

@@ -402,7 +402,9 @@ listener.name.plaintext.max.connection.creation.rate=5
 TEST(BrokerConfig, BadValuesThatEarlierReleasesIgnoredOnlyWarn) {
   for (const std::string line :
        {"group.consumer.assignors=a.B", "replica.selector.class=a.B", "max.connections.per.ip=x",
-        "group.consumer.max.session.timeout.ms=1", "group.consumer.heartbeat.interval.ms=50000"}) {
+        "group.consumer.max.session.timeout.ms=1", "group.consumer.heartbeat.interval.ms=50000",
+        "group.share.delivery.count.limit=1", "group.share.record.lock.duration.ms=2000",
+        "group.share.heartbeat.interval.ms=50000"}) {
     const absl::StatusOr<BrokerConfig> config = Parse(line);
     ASSERT_TRUE(config.ok()) << config.status();
     EXPECT_THAT(config->warnings, ElementsAre(HasSubstr(line.substr(0, line.find('=')))));

@@ -144,6 +144,8 @@ void TransactionCluster::Release() {
 
 sim::MemoryEnsemble::Client& TransactionCluster::StoreOf(int32_t broker) { return *brokers_.at(broker)->store; }
 
+node::Node& TransactionCluster::NodeOf(int32_t broker) { return *brokers_.at(broker)->node; }
+
 int32_t TransactionCluster::OwnerOf(const std::string& name) {
   return image_.group_slot(slots::SlotOf(name)).broker.value();
 }

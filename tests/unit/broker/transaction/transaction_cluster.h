@@ -30,6 +30,7 @@ class TransactionCluster {
   void Run(absl::Duration duration);
   void Kill(int32_t broker);
   sim::MemoryEnsemble::Client& StoreOf(int32_t broker);
+  node::Node& NodeOf(int32_t broker);
   int32_t OwnerOf(const std::string& name);
   int32_t LeaderOf(int32_t partition);
   // The former leader leaves the ISR, and rejoins it if it learns of the move.

@@ -388,9 +388,10 @@ TEST(Transactions, B20TheyAreRefusedWhileTheFeatureIsHeldBack) {
   Producer p;
   EXPECT_EQ(c.Init(&p), kUnsupportedVersion);
   const auto features = c.Ask(1, protocol::ApiVersionsRequest{"a", "1"}, 3).finalized_features;
-  ASSERT_EQ(features.size(), 2u);
+  ASSERT_EQ(features.size(), 3u);
   EXPECT_EQ(features[0].name, "group.version");
-  EXPECT_EQ(features[1].name, "synod.acl.ranges");
+  EXPECT_EQ(features[1].name, "share.version");
+  EXPECT_EQ(features[2].name, "synod.acl.ranges");
 }
 
 TEST(Transactions, ACopiedZnodeThatTimesOutDoesNotHideTheOriginalFromTheSweep) {

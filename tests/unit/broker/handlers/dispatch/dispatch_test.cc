@@ -139,18 +139,14 @@ TEST_F(DispatchTest, ApiVersionsWantsANameFromNewClients) {
   EXPECT_EQ(Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 2), 2).error_code, 0);
 }
 
-TEST_F(DispatchTest, ShareGroupsAndSaslAreAnnouncedAndRefused) {
+TEST_F(DispatchTest, SaslIsAnnouncedAndRefused) {
   ServeUnsupported(&dispatch_);
-  const auto heartbeat =
-      Decoded<protocol::ShareGroupHeartbeatResponse>(*Ask(protocol::ShareGroupHeartbeatRequest{}, 1), 1);
-  EXPECT_EQ(heartbeat.error_code, Code(ErrorCode::kUnsupportedVersion));
-  EXPECT_THAT(heartbeat.error_message.value_or(""), HasSubstr("does not support share groups"));
   EXPECT_EQ(Decoded<protocol::SaslHandshakeResponse>(*Ask(protocol::SaslHandshakeRequest{"PLAIN"}, 1), 1).error_code,
             Code(ErrorCode::kUnsupportedSaslMechanism));
   std::vector<int16_t> announced;
   const auto versions = Decoded<ApiVersionsResponse>(*Ask(ApiVersionsRequest{}, 0), 0);
   for (const auto& row : versions.api_keys) announced.push_back(row.api_key);
-  EXPECT_THAT(announced, ElementsAre(17, 18, 36, 41, 76));
+  EXPECT_THAT(announced, ElementsAre(17, 18, 36, 41));
 }
 
 TEST(UnsupportedTransactions, LibrdkafkaIsSentTheOnlyFittingErrorThatItDoesNotRetry) {

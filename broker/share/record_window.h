@@ -1,0 +1,116 @@
+// What one share group has done with the records of one partition: which are finished, on loan or available (Q1, Q3).
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "broker/cluster/group_settings.h"
+#include "broker/cluster/share_znodes.h"
+
+namespace synod::broker::share {
+
+// The number of a share session. It is never 0.
+using Holder = uint64_t;
+
+// As on the wire.
+enum class AckType : int8_t { kGap = 0, kAccept = 1, kRelease = 2, kReject = 3, kRenew = 4 };
+
+// Here and below, a range is the offsets from `first` up to, and without, `end`.
+struct Acknowledgement {
+  int64_t first = 0;
+  int64_t end = 0;
+  AckType type = AckType::kAccept;
+};
+
+struct Delivery {
+  int64_t first = 0;
+  int64_t end = 0;
+  int16_t count = 0;  // 1 for the first delivery
+  bool operator==(const Delivery&) const = default;
+};
+
+// What one fetch can still take.
+struct Demand {
+  Holder holder = 0;
+  int64_t records = 0;
+  bool strict = false;  // otherwise a batch is lent to its end
+  bool served = false;  // it has records already
+};
+
+// Pure. Its time depends on the number of runs, and never on the length of a range.
+class RecordWindow {
+ public:
+  // REQUIRES: the start offset is set.
+  explicit RecordWindow(const cluster::ShareProgress& stored);
+  // A delivery is stored only when it ends, so a failover does not use up the limit.
+  cluster::ShareProgress Progress(LeaderEpoch leader_epoch) const;
+  // The write that the present loans wait for is sent. A loan that ends before that has reached nobody, and does not
+  // count as a delivery.
+  void OnWriteSent();
+
+  int64_t start_offset() const { return runs_.begin()->first; }
+  // No record from here on was delivered or finished.
+  int64_t end_offset() const { return runs_.rbegin()->first; }
+  // The lowest available offset from `from` on.
+  int64_t NextAvailable(int64_t from) const;
+  bool Holds(Holder holder) const;
+  // Infinite: nothing is on loan.
+  absl::Duration next_expiry() const;
+  // Whether Progress() may have changed, or records were lent, since the last call.
+  bool TakeChanged() { return std::exchange(changed_, false); }
+  // The records that have reached the delivery limit since the last call.
+  std::vector<Delivery> TakeGivenUp() { return std::exchange(given_up_, {}); }
+
+  // Lends available records of one batch, and appends them to `out`. False: later batches must not be offered, because
+  // the demand is met, the window is full, or the next record has to be delivered apart from others.
+  bool Lend(int64_t first, int64_t end, const cluster::ShareSettings& settings, absl::Duration now, Demand* demand,
+            std::vector<Delivery>* out);
+  // Finishes the available offsets of a range that holds no visible record.
+  void Skip(int64_t first, int64_t end);
+  // The same for records that were deleted from the log, which are counted.
+  void SkipDeleted(int64_t log_start_offset);
+  // All or nothing. False: `holder` does not hold some offset at or above the start offset.
+  // REQUIRES: the ranges ascend and do not overlap.
+  bool Acknowledge(Holder holder, const std::vector<Acknowledgement>& ranges, const cluster::ShareSettings& settings,
+                   absl::Duration now);
+  void Release(Holder holder, const cluster::ShareSettings& settings);
+  void Expire(const cluster::ShareSettings& settings, absl::Duration now);
+  // The log may have other records from `offset` on than those that were delivered.
+  void ForgetFrom(int64_t offset);
+
+  void CheckInvariants() const;
+
+ private:
+  struct State {
+    int16_t deliveries = 0;  // including the present one, or kFinished
+    Holder holder = 0;
+    absl::Duration expires = absl::InfiniteDuration();
+    bool sent = false;  // see OnWriteSent
+
+    bool finished() const { return deliveries == cluster::ShareProgress::kFinished; }
+    bool available() const { return !finished() && holder == 0; }
+    bool operator==(const State&) const = default;
+  };
+  using Runs = std::map<int64_t, State>;
+
+  Runs::const_iterator RunAt(int64_t offset) const { return std::prev(runs_.upper_bound(offset)); }
+  int64_t EndOf(Runs::const_iterator run) const { return ++run == runs_.end() ? INT64_MAX : run->first; }
+  // Calls `change` for each run of the range above the start offset, and then restores the invariants.
+  void Change(int64_t first, int64_t end, absl::FunctionRef<void(State*, int64_t first, int64_t end)> change);
+  void EndDelivery(State* state, int64_t first, int64_t end, const cluster::ShareSettings& settings);
+  bool HoldsAll(Holder holder, int64_t first, int64_t end) const;
+
+  // By first offset; a run ends where the next begins. Neighbours differ, the first is not finished, and the last is
+  // endless and was never delivered.
+  Runs runs_;
+  int64_t given_up_count_;
+  int64_t deleted_count_;
+  std::vector<Delivery> given_up_;
+  bool changed_ = false;
+};
+
+}  // namespace synod::broker::share

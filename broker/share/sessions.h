@@ -1,0 +1,59 @@
+// ShareFetch and ShareAcknowledge: the table of a broker's share sessions, and the translation of both requests.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+
+#include "broker/handlers/dispatch/handler.h"
+#include "broker/protocol/messages.h"
+#include "broker/share/session.h"
+
+namespace synod::broker::share {
+
+// Loop thread only. A session belongs to one principal, and ends with the connection that opened it.
+class Sessions {
+ public:
+  explicit Sessions(const handlers::DataParts& data) : world_(data) {}
+
+  void Fetch(const handlers::RequestInfo& info, const protocol::ShareFetchRequest& request,
+             handlers::Respond<protocol::ShareFetchResponse> respond);
+  void Acknowledge(const handlers::RequestInfo& info, const protocol::ShareAcknowledgeRequest& request,
+                   handlers::Respond<protocol::ShareAcknowledgeResponse> respond);
+  void OnConnectionClosed(uint64_t connection);
+
+  size_t size() const { return sessions_.size(); }
+  uint64_t refusals() const { return refusals_; }
+  const ShareWorld& world() const { return world_; }
+
+  void CheckInvariants() const;
+
+ private:
+  using Key = std::tuple<std::string, std::string, std::string>;  // group, member and principal
+  struct Row {
+    std::unique_ptr<Session> session;
+    uint64_t connection = 0;
+    int32_t epoch = 0;      // of the next request
+    size_t partitions = 0;  // as counted in partitions_
+  };
+  using Rows = std::map<Key, Row>;
+
+  // Checks the request, and finds or opens its session.
+  template <typename Request>
+  EntryResult Admit(const handlers::RequestInfo& info, const Request& request, Rows::iterator* row);
+  template <typename Request>
+  void Handle(const handlers::RequestInfo& info, const Request& request,
+              handlers::Respond<typename Request::Response> respond);
+  void Close(Rows::iterator row, const std::shared_ptr<Reply>& reply);
+
+  ShareWorld world_;
+  Rows sessions_;
+  size_t partitions_ = 0;
+  Holder last_holder_ = 0;
+  uint64_t refusals_ = 0;
+};
+
+}  // namespace synod::broker::share

@@ -1,0 +1,334 @@
+#include "broker/share/share_partition.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/offsets_topic.h"
+#include "broker/handlers/records/load_missing.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::share {
+namespace {
+
+constexpr absl::Duration kRetryPause = absl::Milliseconds(250);
+// Well below the request timeout of clients.
+constexpr absl::Duration kWriteTimeout = absl::Seconds(10);
+// A leader with nothing to lend writes nothing, and so would not notice a reset.
+constexpr absl::Duration kIdleCheckInterval = absl::Minutes(1);
+
+EntryResult EnsembleProblem() {
+  return {ErrorCode::kKafkaStorageError,
+          "the ensemble is unavailable or full, so the share group's progress cannot be read or stored"};
+}
+
+EntryResult MalformedProblem() {
+  return {ErrorCode::kKafkaStorageError, "the share group's stored progress is malformed; reset its offsets"};
+}
+
+}  // namespace
+
+std::shared_ptr<SharePartition> ShareWorld::Open(const std::string& group, const PartitionId& id) {
+  SharePartition*& known = partitions[{group, id}];
+  if (known != nullptr) return known->shared_from_this();
+  auto created = std::make_shared<SharePartition>(this, group, id);
+  known = created.get();
+  return created;
+}
+
+SharePartition::~SharePartition() {
+  if (partition_ != nullptr) partition_->Unwatch(this);
+  world_.parts.replicas->deadlines()->Cancel(write_deadline_);
+  world_.parts.replicas->deadlines()->Cancel(expiry_);
+  world_.partitions.erase({group_, id_});
+}
+
+cluster::ShareSettings SharePartition::Settings() const {
+  return cluster::SettingsOfShareGroup(*world_.parts.options, *world_.parts.image, group_);
+}
+
+std::string SharePartition::Subject() const {
+  return absl::StrCat("share group ", group_, ", ", partition_->name().ToString());
+}
+
+template <typename Function>
+auto SharePartition::WhileValid(Function function) {
+  return [weak = weak_from_this(), attempt = attempt_, function = std::move(function)](auto&&... arguments) mutable {
+    const std::shared_ptr<SharePartition> self = weak.lock();
+    if (self != nullptr && self->CheckLeader() == ErrorCode::kNone && self->attempt_ == attempt)
+      function(std::forward<decltype(arguments)>(arguments)...);
+  };
+}
+
+void SharePartition::Watch(Holder holder, Borrower* borrower) {
+  borrowers_[holder] = borrower;
+  if (window_) Store();  // the group may have been reset while it had no members
+}
+
+// ---- the partition ----
+
+ErrorCode SharePartition::CheckLeader() {
+  const cluster::ClusterImage& image = *world_.parts.image;
+  replication::Partition* const found = world_.parts.replicas->Find(id_.topic, id_.partition);
+  const bool leads = found != nullptr && found->CheckLeader(-1) == ErrorCode::kNone;
+  if (partition_ != nullptr && (!leads || found != partition_)) {
+    std::exchange(partition_, nullptr)->Unwatch(this);
+    Drop();
+  }
+  if (!leads) {
+    std::string name;
+    const cluster::TopicInfo* const topic = cluster::ReadableTopic(image, id_.topic, &name);
+    if (topic == nullptr) return ErrorCode::kUnknownTopicId;
+    if (topic == &cluster::OffsetsTopic()) return ErrorCode::kInvalidTopicException;
+    return image.partition({name, id_.partition}) == nullptr ? ErrorCode::kUnknownTopicOrPartition
+                                                             : ErrorCode::kNotLeaderOrFollower;
+  }
+  if (partition_ == nullptr) (partition_ = found)->Watch(this);
+  // Locks survive a new epoch of the same leader. If another has served the group meanwhile, the next write fails.
+  if (window_ && epoch_ != partition_->epoch()) FollowEpoch(epoch_);
+  return ErrorCode::kNone;
+}
+
+void SharePartition::OnChange(Change change) {
+  if (change == Change::kAppended) return;
+  if (change == Change::kGone) {
+    partition_ = nullptr;
+    Drop();
+  }
+  WakeSoon();
+}
+
+void SharePartition::FollowEpoch(LeaderEpoch stored) {
+  int64_t common_end = partition_->log()->EndOfEpoch(stored).end_offset;
+  if (common_end < 0) common_end = partition_->log()->end_offset();  // a linked partition has only its source's epochs
+  if (stored != kNoEpoch && stored != partition_->epoch() && common_end < window_->end_offset()) {
+    world_.events.Add({Subject(), "the log ends below the group's position",
+                       absl::StrCat("delivering from offset ", common_end, " instead of ", window_->end_offset()),
+                       /*warning=*/true});
+    window_->ForgetFrom(common_end);
+  }
+  epoch_ = partition_->epoch();
+  Store();
+  Settle();
+  WakeSoon();
+}
+
+// ---- reading the progress ----
+
+void SharePartition::ReadTopic() {
+  if (!world_.parts.replicas->session_held()) return Drop(EnsembleProblem());
+  reading_ = true;
+  world_.queue.Read(cluster::ShareTopicPath(group_, id_.topic),
+                    WhileValid([this](bool answered, const cluster::Value* value) {
+                      if (!answered) return Drop(EnsembleProblem());
+                      const absl::StatusOr<cluster::ShareTopic> topic =
+                          value == nullptr ? cluster::ShareTopic() : cluster::DecodeShareTopic(value->data);
+                      if (!topic.ok()) return Drop(MalformedProblem());
+                      if (id_.partition < topic->partitions) return ReadProgress(*topic);
+                      Drop({ErrorCode::kUnknownTopicOrPartition,
+                            "the share group is not subscribed to this partition; join it first"});
+                    }));
+}
+
+void SharePartition::ReadProgress(const cluster::ShareTopic& topic) {
+  path_ = cluster::SharePartitionPath(group_, id_.topic, topic.incarnation, id_.partition);
+  cluster::ShareProgress fresh;
+  if (id_.partition >= topic.initial_partitions) fresh.start_offset = 0;
+  world_.queue.Read(path_, WhileValid([this, fresh](bool answered, const cluster::Value* value) {
+                      if (!answered) return Drop(EnsembleProblem());
+                      auto stored = value == nullptr ? fresh : cluster::DecodeShareProgress(value->data);
+                      if (!stored.ok()) return Drop(MalformedProblem());
+                      if (stored->leader_epoch > partition_->epoch())
+                        return Drop({ErrorCode::kNotLeaderOrFollower, "a later leader serves the share group"});
+                      version_ = value == nullptr ? -1 : value->version;
+                      stored_bytes_ = value == nullptr ? 0 : value->data.size();
+                      Start(*std::move(stored), 0);
+                    }));
+}
+
+void SharePartition::Start(cluster::ShareProgress stored, int round) {
+  if (stored.start_offset == cluster::ShareProgress::kUnset) {
+    const cluster::ShareSettings settings = Settings();
+    // With read_committed, an open transaction may still commit records below the high watermark.
+    const int64_t end = settings.read_committed ? partition_->last_stable_offset() : partition_->high_watermark();
+    absl::StatusOr<log::TimeMatch> match = log::TimeMatch();
+    if (settings.start_age == absl::InfiniteDuration()) {
+      match->offset = partition_->log()->start_offset();
+    } else if (settings.start_age > absl::ZeroDuration()) {
+      const int64_t since_ms = world_.parts.clock->WallMillis() - absl::ToInt64Milliseconds(settings.start_age);
+      match = partition_->log()->FindTime(std::max<int64_t>(since_ms, 0), end);
+    }
+    if (absl::IsUnavailable(match.status())) {
+      return handlers::LoadMissing(world_.parts, *partition_, round,
+                                   WhileValid([this, stored, round] { Start(stored, round + 1); }));
+    }
+    if (!match.ok()) return Drop({ErrorCode::kKafkaStorageError, "the leader cannot read its log"});
+    stored.start_offset = match->offset >= 0 ? match->offset : end;
+  }
+  reading_ = false;
+  window_.emplace(stored);
+  FollowEpoch(stored.leader_epoch);
+}
+
+// ---- members ----
+
+void SharePartition::Lend(const cluster::ShareSettings& settings, Demand* demand, size_t* bytes_left, Loan* loan) {
+  if (!window_) {
+    if (!reading_ && Now() >= retry_at_) ReadTopic();
+    return;
+  }
+  if (!writing_ && Now() - stored_at_ > kIdleCheckInterval && world_.queue.waiting_writes() == 0) Store();
+  if (loading_ || !HasAvailable(*partition_, *window_, settings)) return;
+  const absl::Status status = LendFromLog(*partition_, settings, Now(), &*window_, demand, bytes_left, loan);
+  if (absl::IsUnavailable(status)) {
+    loading_ = true;
+    handlers::LoadMissing(world_.parts, *partition_, 0, WhileValid([this] {
+                            loading_ = false;
+                            Wake();
+                          }));
+  } else if (!status.ok()) {
+    SLOG_WARN_LIMITED("{}: cannot read the log: {}", Subject(), std::string(status.message()));
+    problem_ = {ErrorCode::kKafkaStorageError, "the leader cannot read its log"};
+    partition_->CheckInSync();  // another replica may have to lead
+  }
+  Settle();
+}
+
+bool SharePartition::Acknowledge(Holder holder, const std::vector<Acknowledgement>& ranges,
+                                 const cluster::ShareSettings& settings) {
+  if (!window_ || !window_->Acknowledge(holder, ranges, settings, Now())) return false;
+  Settle();
+  return true;
+}
+
+bool SharePartition::Release(Holder holder) {
+  if (CheckLeader() != ErrorCode::kNone || !Holds(holder)) return false;
+  window_->Release(holder, Settings());
+  Settle();
+  return true;
+}
+
+void SharePartition::Settle() {
+  for (const Delivery& range : window_->TakeGivenUp()) {
+    LogEvent event{Subject(), "gave up records at the delivery limit",
+                   absl::StrCat("offsets ", range.first, " to ", range.end - 1, ", after ", range.count, " deliveries"),
+                   /*warning=*/true};
+    WhenStored([world = &world_, event = std::move(event), count = range.end - range.first](bool stored) {
+      if (!stored) return;
+      world->given_up += static_cast<uint64_t>(count);
+      world->events.Add(event);
+    });
+  }
+  if (window_->TakeChanged()) {
+    Store();
+    WakeSoon();
+  }
+  if (const absl::Duration next = window_->next_expiry(); next < expiry_at_) {
+    expiry_at_ = next;
+    world_.parts.replicas->deadlines()->Cancel(expiry_);
+    expiry_ = world_.parts.replicas->deadlines()->After(next - Now(), WhileValid([this] {
+                                                          expiry_at_ = absl::InfiniteDuration();
+                                                          window_->Expire(Settings(), Now());
+                                                          Settle();
+                                                        }));
+  }
+}
+
+void SharePartition::WakeSoon() {
+  if (std::exchange(waking_, true)) return;
+  world_.parts.loop->Post([weak = weak_from_this()] {
+    const std::shared_ptr<SharePartition> self = weak.lock();
+    if (self == nullptr) return;
+    self->waking_ = false;
+    self->Wake();
+  });
+}
+
+void SharePartition::Wake() {
+  std::map<uint64_t, Borrower*> in_order;
+  for (const auto& [holder, borrower] : borrowers_) {
+    if (borrower->wait_number() != 0) in_order[borrower->wait_number()] = borrower;
+  }
+  if (in_order.empty()) return;
+  const cluster::ShareSettings settings = Settings();
+  for (const auto& [number, borrower] : in_order) {
+    if (CheckLeader() == ErrorCode::kNone && window_ && !HasAvailable(*partition_, *window_, settings)) return;
+    borrower->Offer(id_);
+  }
+}
+
+// ---- storing ----
+
+void SharePartition::WhenStored(absl::AnyInvocable<void(bool)> done) {
+  waiting_.push_back(std::move(done));
+  Store();
+}
+
+void SharePartition::Store() {
+  unsent_ = true;
+  if (std::exchange(writing_, true)) return;
+  write_deadline_ = world_.parts.replicas->deadlines()->After(kWriteTimeout, WhileValid([this] {
+                                                                ++world_.failed_writes;
+                                                                Drop(EnsembleProblem());
+                                                              }));
+  auto make = [self = shared_from_this(), attempt = attempt_]() -> std::optional<cluster::Write> {
+    if (self->CheckLeader() != ErrorCode::kNone || self->attempt_ != attempt) return std::nullopt;
+    self->unsent_ = false;
+    self->window_->OnWriteSent();
+    std::ranges::move(std::exchange(self->waiting_, {}), std::back_inserter(self->sent_));
+    std::string data = cluster::EncodeShareProgress(self->window_->Progress(self->epoch_));
+    self->stored_bytes_ = data.size();
+    return self->version_ < 0 ? cluster::Write::Create(self->path_, std::move(data))
+                              : cluster::Write::Set(self->path_, std::move(data), self->version_);
+  };
+  // A write that succeeds is confirmed even if the leadership has moved since.
+  auto done = [this, attempt = attempt_](cluster::WriteResult result, int32_t version) {
+    if (attempt_ == attempt) OnWritten(result, version);
+  };
+  world_.queue.Write({std::move(make), std::move(done), stored_bytes_});
+}
+
+void SharePartition::OnWritten(cluster::WriteResult result, int32_t version) {
+  if (result != cluster::WriteResult::kDone) {
+    const bool overwritten = result == cluster::WriteResult::kConflict;
+    world_.failed_writes += overwritten ? 0 : 1;
+    Drop(overwritten ? EntryResult() : EnsembleProblem());
+    return WakeSoon();
+  }
+  world_.parts.replicas->deadlines()->Cancel(write_deadline_);
+  version_ = version;
+  stored_at_ = Now();
+  writing_ = false;
+  problem_ = {};
+  for (auto& done : std::exchange(sent_, {})) done(true);
+  if (unsent_) Store();
+}
+
+void SharePartition::Drop(EntryResult problem) {
+  if (problem.error == ErrorCode::kKafkaStorageError) SLOG_WARN_LIMITED("{}: {}", Subject(), problem.message);
+  ++attempt_;
+  window_.reset();
+  reading_ = loading_ = writing_ = unsent_ = false;
+  retry_at_ = problem.ok() ? -absl::InfiniteDuration() : Now() + kRetryPause;
+  problem_ = std::move(problem);
+  expiry_at_ = absl::InfiniteDuration();
+  world_.parts.replicas->deadlines()->Cancel(expiry_);
+  world_.parts.replicas->deadlines()->Cancel(write_deadline_);
+  for (auto* const callbacks : {&sent_, &waiting_}) {
+    for (auto& done : std::exchange(*callbacks, {})) done(false);
+  }
+}
+
+void SharePartition::CheckInvariants() const {
+  SYNOD_CHECK(writing_ || (!unsent_ && sent_.empty() && waiting_.empty())) << group_ << ": nothing will be stored (Q7)";
+  if (!window_) {
+    SYNOD_CHECK(!writing_ && !loading_) << group_;
+    return;
+  }
+  SYNOD_CHECK(partition_ != nullptr && !reading_) << group_;
+  SYNOD_CHECK_LE(expiry_at_, window_->next_expiry()) << Subject() << " (Q6)";
+  window_->CheckInvariants();
+}
+
+}  // namespace synod::broker::share
