@@ -97,6 +97,12 @@ group.consumer.max.size=10 group.consumer.assignors=range group.consumer.migrati
 group.consumer.session.timeout.ms=9000 group.consumer.min.session.timeout.ms=6000 group.consumer.max.session.timeout.ms=90000
 group.consumer.heartbeat.interval.ms=900 group.consumer.min.heartbeat.interval.ms=500 group.consumer.max.heartbeat.interval.ms=2000
 group.consumer.assignment.interval.ms=100 group.consumer.min.assignment.interval.ms=10 group.consumer.max.assignment.interval.ms=2000
+group.share.max.size=10 group.share.max.share.sessions=100 synod.max.share.session.partitions=10000
+group.share.session.timeout.ms=9000 group.share.min.session.timeout.ms=6000 group.share.max.session.timeout.ms=90000
+group.share.heartbeat.interval.ms=900 group.share.min.heartbeat.interval.ms=500 group.share.max.heartbeat.interval.ms=2000
+group.share.record.lock.duration.ms=9000 group.share.min.record.lock.duration.ms=6000 group.share.max.record.lock.duration.ms=90000
+group.share.delivery.count.limit=4 group.share.min.delivery.count.limit=3 group.share.max.delivery.count.limit=20
+group.share.partition.max.record.locks=500 group.share.min.partition.max.record.locks=200 group.share.max.partition.max.record.locks=8000
 """, """
 broker.id=1 zookeeper.connect=127.0.0.1:12700 log.dirs=@DIR@ log.retention.hours=1 synod.admin.ssl.enable=true
 synod.admin.ssl.keystore.location=@DIR@/tls.pem synod.admin.ssl.client.auth=none synod.admin.users=CN=admin

@@ -8,6 +8,7 @@ OPERATIONS = {name: number for number, name in enumerate(
      "IdempotentWrite"), 2)}
 PERMISSIONS = {"Deny": 2, "Allow": 3}
 DENIALS = {"Topic": 29, "Group": 30, "Cluster": 31, "TransactionalId": 53}
+GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 EVERY_ACL = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
 
 
@@ -62,6 +63,25 @@ def produce(client, *topics, **more):
 def fetch_request(topic, topic_id=bytes(16), offset=0, **more):
     partitions = [{"fetch_offset": offset, "partition_max_bytes": 9999}]
     return {"topics": [{"topic": topic, "topic_id": topic_id, "partitions": partitions}], **more}
+
+
+def share_request(group, topic_id, epoch, *ranges, member="m", partition=0, **more):
+    """For ShareFetch or ShareAcknowledge. Each range is (first offset, last offset, one or more acknowledgement types)."""
+    batches = [{"first_offset": first, "last_offset": last, "acknowledge_types": types} for first, last, *types in ranges]
+    return {"group_id": group, "member_id": member, "share_session_epoch": epoch,
+            "topics": [{"topic_id": topic_id, "partitions": [{"partition_index": partition, "acknowledgement_batches": batches}]}], **more}
+
+
+def acquired(response):
+    """(partition, offsets) for each range that a ShareFetch response lends."""
+    return [(partition["partition_index"], range(each["first_offset"], each["last_offset"] + 1))
+            for topic in response["responses"] for partition in topic["partitions"] for each in partition["acquired_records"]]
+
+
+def share_offsets(group, topic, *offsets):
+    """For AlterShareGroupOffsets: the start offsets of the first partitions."""
+    partitions = [{"partition_index": index, "start_offset": offset} for index, offset in enumerate(offsets)]
+    return {"group_id": group, "topics": [{"topic_name": topic, "partitions": partitions}]}
 
 
 def wait_for_coordinator(admin, group):

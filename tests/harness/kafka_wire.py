@@ -173,7 +173,8 @@ def errors(response):
         return set().union(*map(errors, response))
     if not isinstance(response, dict):
         return set()
-    return ({response.get("error_code", 0), response.get("partition_error_code", 0)} - {0}) | errors(list(response.values()))
+    own = {response.get(name, 0) for name in ("error_code", "partition_error_code", "acknowledge_error_code")}
+    return (own - {0}) | errors(list(response.values()))
 
 
 def batch(value, transactional=False, producer_id=7, sequence=0):

@@ -7,11 +7,12 @@ import struct
 import sys
 
 from tests.harness.hosts import check, equal, eventually, main
+from tests.harness.kafka_requests import share_offsets
 from tests.harness.kafka_wire import APIS, Codec, Connection, batch, default_of, errors, header, sized
+from tests.overload.kafka_samples import PARTITIONS, SAMPLES
 from tests.overload.request_costs import CLOSED, FULL, ONLY, Costs
 
 TOPICS = 2000 if FULL else 20
-PARTITIONS = 200  # of the topic "big"
 REPLICAS_MAX = TOPICS + PARTITIONS + (300 if FULL else 20)
 # As docs/internals/details.md states them.
 STRING_MAX, SPARE_ENTRIES, SPARE_RESOURCES, SPARE_WRITES = 32_767, 50_000, 10_000, 1000
@@ -19,6 +20,7 @@ ENTRIES_MAX = SPARE_ENTRIES + 2 * (3 * TOPICS + 1 + 2 * PARTITIONS)
 RESPONSE_MAX_BYTES = 64 << 20
 INVALID_REGULAR_EXPRESSION, POLICY_VIOLATION, INVALID_REQUEST = 128, 44, 42
 ANSWERED, REFUSED = "answered", "refused"
+OFFSET_READS = ("OffsetFetch", "DescribeShareGroupOffsets")
 PATTERNS = {
     "Unicode classes": r"\pL" * 2700,
     "a few Unicode classes": r"(?i)[^\pL]" * 8,
@@ -26,85 +28,6 @@ PATTERNS = {
     "nested repeats": r"(.*\.?){1,800}v2",
     "many repeats": "a{1,1000}" * 113,
     "many states": ".*x.{100}",
-}
-
-# What makes a request valid and about something that exists and is large: by the field's name, or by API and name.
-SAMPLES = {
-    "name": "big",
-    "topic": "big",
-    "topic_name": "big",
-    "topic_names": "big",
-    "resource_name": "big",
-    "subscribed_topic_names": "big",
-    "group_id": "offsets",
-    "groups_names": "offsets",
-    "groups": "classic",
-    "group_ids": "consumer",
-    "key": "offsets",
-    "coordinator_keys": "offsets",
-    "transactional_id": "open",
-    "transactional_ids": "open",
-    "InitProducerId.transactional_id": "other",
-    "EndTxn.transactional_id": "other",
-    "transaction_timeout_ms": 600_000,
-    "timeout_ms": 1000,
-    "acks": 1,
-    "partition_max_bytes": 1 << 20,
-    "committed_metadata": "m" * 100,
-    "JoinGroup.group_id": "joined",
-    "JoinGroup.group_instance_id": "instance",
-    "session_timeout_ms": 600_000,
-    "rebalance_timeout_ms": 10,
-    "protocol_type": "consumer",
-    "SyncGroup.group_id": "classic",
-    "LeaveGroup.group_id": "classic",
-    "generation_id": 1,
-    "TxnOffsetCommit.generation_id": -1,
-    "ConsumerGroupHeartbeat.group_id": "beating",
-    "ConsumerGroupHeartbeat.member_id": "member",
-    "ConsumerGroupHeartbeat.topic_partitions": [],
-    "CreateTopics.name": "new",
-    "num_partitions": 1,
-    "replication_factor": 1,
-    "CreateTopics.assignments": [],
-    "broker_ids": 1,
-    "replicas": 1,
-    "count": PARTITIONS + 1,
-    "CreatePartitions.assignments": None,
-    "DeleteTopics.name": None,
-    "Configs.name": "cleanup.policy",
-    "Configs.value": "delete",
-    "configuration_keys": None,
-    "include_synonyms": True,
-    "include_documentation": True,
-    "resource_type": 2,
-    "resource_types": 2,
-    "cursor": None,
-    "resource_type_filter": 1,
-    "pattern_type_filter": 1,
-    "principal": "User:ANONYMOUS",
-    "host": "*",
-    "operation": 2,
-    "permission_type": 3,
-    "entity_type": "user",
-    "entity_name": "user",
-    "match_type": 2,
-    "AlterClientQuotas.key": "producer_byte_rate",
-    "Ops.value": 1e9,
-    "AlterUserScramCredentials.mechanism": 1,
-    "iterations": 4096,
-    "salt": b"s" * 16,
-    "salted_password": b"p" * 32,
-    "deletions": [],
-    "forgotten_topics_data": [],
-    "state_filters": [],
-    "producer_id_filters": [],
-    "states_filter": "Empty",
-    "types_filter": "classic",
-    "client_software_name": "test",
-    "client_software_version": "1",
-    "include_authorized_operations": True,
-    "include_topic_authorized_operations": True,
 }
 
 
@@ -201,7 +124,7 @@ class Shapes:
                 # Null asks for everything, which is the largest answer.
                 values[field.name] = (
                     None
-                    if field.null_from is not None and field.struct and self.api.name == "OffsetFetch"
+                    if field.null_from is not None and field.struct and self.api.name in OFFSET_READS
                     else [self.element(layout, field)]
                 )
             else:
@@ -313,6 +236,8 @@ class Cluster:
             subscribed_topic_names=names,
             topic_partitions=[],
         )
+        self.succeed("ShareGroupHeartbeat", group_id="shares", member_id="member", subscribed_topic_names=[*names, "big"])
+        self.succeed("AlterShareGroupOffsets", **share_offsets("idle", "big", *[0] * PARTITIONS))
         producer = self.succeed("InitProducerId", transactional_id="open", transaction_timeout_ms=600_000)
         producer = {name: producer[name] for name in ("producer_id", "producer_epoch")}
         self.succeed(
@@ -358,7 +283,8 @@ def requests(shapes, path):
             yield f"{count or 'most'} distinct", shapes.with_list(path, shapes.distinct, count), answered
         yield "long names", shapes.with_list(path, shapes.distinct, 125 if FULL else 20, STRING_MAX), None
         # The room for the settings of each topic, or for the offsets of each group.
-        more = {"configuration_keys": 50 * REPLICAS_MAX, "partition_indexes": 10 * (2 * TOPICS + PARTITIONS)}.get(field.name, 0)
+        offsets = 10 * (2 * TOPICS + PARTITIONS) if shapes.api.name in OFFSET_READS else 0
+        more = {"configuration_keys": 50 * REPLICAS_MAX, "partition_indexes": offsets, "partitions": offsets}.get(field.name, 0)
         yield "too many", shapes.with_list(path, shapes.repeated, ENTRIES_MAX + 5000 + more), REFUSED
         if FULL:
             yield "far too many", shapes.with_list(path, shapes.repeated, 250_000), None
@@ -383,6 +309,8 @@ def every_request_is_answered_or_refused(site):
                 for version in versions(path[-1]):
                     for description, frame, expected in requests(Shapes(api, version, cluster), path):
                         name = f"{api.name} v{version} {'.'.join(field.name for field in path)}, {description}"
+                        if api.name in ("ShareFetch", "ShareAcknowledge"):  # the samples have the epoch that follows
+                            cluster.succeed("ShareFetch", group_id="shares", member_id="member", share_session_epoch=0)
                         outcome = costs.run(name, lambda frame=frame: cluster.send(frame))
                         check(not expected or (expected == CLOSED) == (outcome == CLOSED), f"{name}: {outcome}, but expected {expected}")
                         if expected == REFUSED:

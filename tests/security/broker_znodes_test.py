@@ -7,6 +7,8 @@ import sys
 from unittest import mock
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main, run, start_tls_ensemble
+from tests.harness.kafka_requests import share_offsets
+from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pki import STORE_PASSWORD, Authority
 from tests.security.cli_support import TIMEOUT, fails, identity, logs, write
 from tests.security.zookeeper_sasl import DIGEST_MODULE, digest_server, write_jaas
@@ -26,20 +28,27 @@ def check_protected(owner, stranger, scheme):
     """`owner` and `stranger` are options of synod."""
     nodes = [node for node in map(json.loads, run("synod", *owner, "export", "/").stdout.splitlines()) if "acl" in node]
     check(any(node["path"].startswith("/consumers/g/offsets/t/") for node in nodes), f"offsets are among {nodes}")
+    check(any(node["path"].startswith("/synod/shares/s/topics/") for node in nodes), f"a share group is among {nodes}")
     for node in nodes:
         entries = [entry for entry in node["acl"] if not entry.startswith(scheme)]
-        private = node["path"].startswith(("/consumers", "/config/users", "/config/brokers", "/synod/transactions"))
+        private = node["path"].startswith(("/consumers", "/config/users", "/config/brokers", "/synod/shares", "/synod/transactions"))
         equal(entries, [] if private else ["world:anyone:r"], node["path"])
     for command in (("create", "/kafka-acl"), ("create", "/synod/forged"), ("set", "/brokers/topics/t", "x"), ("delete", "/controller"),
-                    ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("get", "/config/users/alice")):
+                    ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("ls", "/synod/shares"), ("get", "/config/users/alice")):
         fails(1, "NoAuth", *stranger, *command)
     run("synod", *stranger, "broker", "list")
 
 
-def use_cluster(options):
+def use_cluster(site, options):
     run("synod", *options, "topic", "create", "t", "--partitions", 2, "--replication-factor", 1)
     run("synod", *options, "produce", "t", "one")
     equal(run("synod", *options, "consume", "t", "--from", "beginning", "--until-end", "--group", "g").stdout, "one\n")
+
+    def creates_share_group(broker):
+        with Connection(broker.port) as client:
+            return not errors(client.ask("AlterShareGroupOffsets", **share_offsets("s", "t", 0)))
+    eventually(lambda: any(creates_share_group(broker) for broker in site.brokers.values() if broker.running()), "a share group exists",
+               DEADLINE_SECONDS)
 
 
 def ensemble_tls(authority, key_store):
@@ -57,7 +66,7 @@ def a_new_cluster_belongs_to_the_brokers_certificate(site):
     settings = {**ensemble_tls(authority, shared.pkcs12()), "zookeeper.set.acl": "true"}
     for broker in [start(site, number, settings) for number in (1, 2)]:
         check("zookeeper." not in broker.wait_ready().log(), f"{broker.name} has no warning")
-    use_cluster(stranger)
+    use_cluster(site, stranger)
     run("synod", *owner, "broker", "drain", 2)
     for command in (("broker", "maintenance", 2), ("broker", "drain", 1), ("user", "quota", "bob", "--produce", "1M"),
                     ("rm", "/synod/known_brokers/2")):
@@ -81,7 +90,7 @@ def a_running_cluster_is_secured_and_opened_again(site):
     known = {"synod.zookeeper.auth.file": secret}
     protecting = {**known, "zookeeper.set.acl": "true"}
     start(site, 1, {}).wait_ready()
-    use_cluster(stranger)
+    use_cluster(site, stranger)
     run("synod", *stranger, "create", "-p", "/config/users/alice", "{}")
     fails(1, "no broker runs with zookeeper.set.acl=true", *owner, "cluster", "secure")
     refuses_to_start(start(site, 2, protecting), "would lock out broker 1")
@@ -146,7 +155,7 @@ def the_jaas_section_client_logs_in_to_the_ensemble(site):
     with mock.patch.dict(os.environ, KAFKA_OPTS="-Djava.security.auth.login.config=" + right["java.security.auth.login.config"]):
         logs(start(site, 2, {"zookeeper.set.acl": "true"}).wait_ready(), "the ensemble's root, above the chroot /kafka, is open")
     run("synod", *owner, "user", "add", "alice", stdin="alice-password\n")
-    use_cluster(stranger)
+    use_cluster(site, stranger)
     check_protected(owner, stranger, "sasl:kafka:")
     run("synod", *root, "ensemble", "status")
     run("synod", *root, "acl", "set", "/", "world:anyone:r")

@@ -6,9 +6,11 @@ import sys
 
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.harness.kafka_requests import (
+    ACCEPT,
     DENIALS,
     EVERY_ACL,
     OPERATIONS,
+    acquired,
     create_topics,
     creation,
     fetch_request,
@@ -17,6 +19,8 @@ from tests.harness.kafka_requests import (
     produce,
     produce_request,
     revoke,
+    share_offsets,
+    share_request,
     wait_for_coordinator,
 )
 from tests.harness.kafka_wire import APIS, batch, errors
@@ -79,6 +83,15 @@ def cases(topic_id):
         ("ConsumerGroupHeartbeat", {"group_id": "g", "subscribed_topic_names": ["t"]}, ["Read Group g", "Describe Topic t"]),
         ("ConsumerGroupDescribe", {"group_ids": ["g"]}, ["Describe Group g"]),
         ("DeleteGroups", {"groups_names": ["g"]}, ["Delete Group g"]),
+        ("ShareGroupHeartbeat", {"group_id": "s", "subscribed_topic_names": ["t"]}, ["Read Group s", "Describe Topic t"]),
+        ("ShareGroupDescribe", {"group_ids": ["s"]}, ["Describe Group s"]),
+        ("ShareFetch", share_request("s", topic_id, 0, max_records=1), ["Read Group s", "Read Topic t"]),
+        # It needs a session to reach a topic: test_a_share_session_follows_acls.
+        ("ShareAcknowledge", share_request("s", topic_id, 1, (0, 0, ACCEPT), member="other"), ["Read Group s"]),
+        ("AlterShareGroupOffsets", share_offsets("s", "t", 0), ["Read Group s", "Read Topic t"]),
+        ("DescribeShareGroupOffsets", {"groups": [{"group_id": "s", "topics": [{"topic_name": "t", "partitions": [0]}]}]},
+         ["Describe Group s", "Describe Topic t"]),
+        ("DeleteShareGroupOffsets", {"group_id": "s", "topics": [{"topic_name": "t"}]}, ["Delete Group s", "Read Topic t"]),
         ("Metadata", {"topics": [{"name": "t"}]}, ["Describe Topic t"]),
         ("Metadata", {"topics": [{"topic_id": topic_id}]}, ["Describe Topic t"], {"first": 12}),
         ("Metadata", {"topics": [{"name": "__consumer_offsets"}]}, ["Describe Topic __consumer_offsets"]),
@@ -117,7 +130,7 @@ def all_but(need, alternative):
         resources = (resource, "Topic new") if text == "Write Topic t" else (resource,)
         excluded |= {f"{name} {one}" for name in {operation, *IMPLIED_BY.get(operation, ())} for one in resources}
     return {f"{operation} {resource}" for operation in OPERATIONS if operation != "All"
-            for resource in ("Topic t", "Topic new", "Group g", "TransactionalId x", "Cluster")} - excluded
+            for resource in ("Topic t", "Topic new", "Group g", "Group s", "TransactionalId x", "Cluster")} - excluded
 
 
 def served_apis(broker):
@@ -366,6 +379,51 @@ def test_a_fetch_session_follows_acls_and_quotas(site):
         equal((response["session_id"], len(response["responses"])), (0, 2))
 
 
+def audit_lines(broker):
+    with open(os.path.join(broker.data, "audit.log"), encoding="utf-8") as file:
+        records = [json.loads(line) for line in file if line.endswith("\n")]
+    return [(r["operation"], r["result"], *r["identities"], r["resource"], r.get("detail")) for r in records if r["operation"] in APIS]
+
+
+def test_a_share_session_follows_acls(site):
+    (broker,) = start(site, {"synod.audit.enable": "true"})
+    admin, alice = connect(broker, "admin"), connect(broker, "alice")
+    topic_id, _ = create_topics(admin, "t", "hidden")
+    equal(produce(admin, "t"), set())
+    eventually(lambda: not errors(admin.ask("AlterShareGroupOffsets", **share_offsets("s", "t", 0))), "the group exists", DEADLINE_SECONDS)
+    equal(errors(admin.ask("AlterShareGroupOffsets", **share_offsets("s", "hidden", 0))), set())
+    grant(admin, "Allow alice Read Group s", "Allow alice Read Topic t")
+    (group,) = alice.ask("DescribeShareGroupOffsets", groups=[{"group_id": "s"}])["groups"]
+    equal([topic["topic_name"] for topic in group["topics"]], ["t"])
+    member = {"group_id": "s", "member_id": "other"}
+    equal(errors(admin.ask("ShareGroupHeartbeat", **member, subscribed_topic_names=["hidden"])), set())
+    (group,) = alice.ask("ShareGroupDescribe", group_ids=["s"])["groups"]
+    equal((group["error_code"], group["members"]), (TOPIC, []))
+    equal(errors(admin.ask("ShareGroupHeartbeat", **member, member_epoch=-1)), set())
+
+    fetch = {"max_records": 1, "max_wait_ms": 60_000}
+    equal(acquired(alice.ask("ShareFetch", **share_request("s", topic_id, 0, **fetch))), [(0, range(1))])
+    equal(errors(admin.ask("ShareAcknowledge", **share_request("s", topic_id, 1, (0, 0, ACCEPT)))), {122}, "another principal")
+    alice.send("ShareFetch", group_id="s", member_id="m", share_session_epoch=1, **fetch)
+    eventually(lambda: kafka_site.metric(broker, "synod_broker_requests_total", api="ShareFetch") == 2, "the fetch waits", DEADLINE_SECONDS)
+    revoke(admin, "Allow alice Read Topic t")
+    equal(produce(admin, "t"), set())
+    response = alice.receive()
+    equal((errors(response), acquired(response)), ({TOPIC}, []), "a request that waited, and names no topic")
+    equal(errors(alice.ask("ShareAcknowledge", **share_request("s", topic_id, 2, (0, 0, ACCEPT)))), {TOPIC})
+    grant(admin, "Allow alice Read Topic t")
+    equal(errors(alice.ask("ShareAcknowledge", **share_request("s", topic_id, -1, (0, 0, ACCEPT)))), set())
+    for client, refusals in ((alice, {DENIALS["Group"]}), (admin, set())):
+        equal(errors(client.ask("DeleteShareGroupOffsets", group_id="s", topics=[{"topic_name": "t"}])), refusals)
+
+    deleted = ("DeleteShareGroupOffsets", "success", "User:admin", "Group:s", "Topic:t")
+    eventually(lambda: deleted in audit_lines(broker), "the audit log is written", DEADLINE_SECONDS)
+    equal([line for line in audit_lines(broker) if "Share" in line[0]][-6:], [
+        *(("AlterShareGroupOffsets", "success", "User:admin", "Group:s", f"Topic:{topic}") for topic in ("t", "hidden")),
+        *((api, "denied", "User:alice", "Topic:t", "no Read permission") for api in ("ShareFetch", "ShareAcknowledge")),
+        ("DeleteShareGroupOffsets", "denied", "User:alice", "Group:s", "no Delete permission"), deleted])
+
+
 def test_denials_and_changes_are_audited(site):
     (broker,) = start(site, {"synod.audit.enable": "true"})
     admin, alice = connect(broker, "admin"), connect(broker, "alice")
@@ -373,18 +431,12 @@ def test_denials_and_changes_are_audited(site):
     produce(alice, "t")
     grant(admin, "Allow alice Write Topic t*")
     revoke(admin)
-
-    def lines():
-        with open(os.path.join(broker.data, "audit.log"), encoding="utf-8") as file:
-            records = [json.loads(line) for line in file if line.endswith("\n")]
-        return [(r["operation"], r["result"], *r["identities"], r["resource"], r.get("detail")) for r in records if r["operation"] in APIS]
-
     acl = ("User:admin", "Topic:PREFIXED:t", "Allow User:alice Write from *")
     invoked = ("invoked", "User:admin", "Cluster:kafka-cluster", None)
-    eventually(lambda: len(lines()) >= 6, "the audit log is written", DEADLINE_SECONDS)
-    equal(lines(), [("CreateTopics", "success", "User:admin", "Topic:t", None),
-                    ("Produce", "denied", "User:alice", "Topic:t", "no Write permission"),
-                    ("CreateAcls", *invoked), ("CreateAcls", "success", *acl), ("DeleteAcls", *invoked), ("DeleteAcls", "success", *acl)])
+    eventually(lambda: len(audit_lines(broker)) >= 6, "the audit log is written", DEADLINE_SECONDS)
+    equal(audit_lines(broker), [
+        ("CreateTopics", "success", "User:admin", "Topic:t", None), ("Produce", "denied", "User:alice", "Topic:t", "no Write permission"),
+        ("CreateAcls", *invoked), ("CreateAcls", "success", *acl), ("DeleteAcls", *invoked), ("DeleteAcls", "success", *acl)])
 
 
 def test_the_largest_users_new_groups_are_refused_first(site):
@@ -405,5 +457,5 @@ if __name__ == "__main__":
     sys.exit(main("kafka_acl_apis", [
         test_every_api_needs_its_permissions, test_answers_are_filtered, test_cve_2018_17196_crafted_batches_need_the_transactional_id,
         test_a_waiting_fetch_ends_with_the_revocation, test_cve_2018_1288_only_brokers_fetch_as_followers,
-        test_transactions_are_filtered, test_a_fetch_session_follows_acls_and_quotas,
+        test_transactions_are_filtered, test_a_fetch_session_follows_acls_and_quotas, test_a_share_session_follows_acls,
         test_denials_and_changes_are_audited, test_the_largest_users_new_groups_are_refused_first]))
