@@ -82,8 +82,3 @@ def consumer(s):
     s.ask("ConsumerGroupHeartbeat", "future epoch", **member, member_epoch=99)
     s.ask("ConsumerGroupHeartbeat", "leave", **member, member_epoch=-1)
     s.ask("ConsumerGroupDescribe", "empty", group_ids=[s.name])
-
-
-@covers("ShareGroupHeartbeat")
-def share(s):
-    s.ask("ShareGroupHeartbeat", "unknown group", group_id=s.name, member_id="member", member_epoch=3)

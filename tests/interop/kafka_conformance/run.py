@@ -15,15 +15,18 @@ from tests.harness.apache_kafka import KraftCluster, server_class_path
 from tests.harness.brokers import Brokers
 from tests.harness.ensemble import Scratch
 from tests.harness.report import Report, eventually
-from tests.interop.kafka_conformance import administration, groups, records, session
+from tests.interop.kafka_conformance import administration, groups, records, session, shares
 from tests.interop.kafka_conformance.differences import DIFFERENCES
 
 # In the order in which they run: ListGroups is asked while there are no other groups.
-MODULES = (groups, records, administration)
+MODULES = (groups, records, shares, administration)
 SETTINGS = {"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": 0, "super.users": "User:ANONYMOUS",
-            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "group.share.min.record.lock.duration.ms": 1000}
 ONE_NODE = dict.fromkeys(("offsets.topic.replication.factor", "offsets.topic.num.partitions", "transaction.state.log.min.isr",
-                          "transaction.state.log.replication.factor", "transaction.state.log.num.partitions"), 1)
+                          "transaction.state.log.replication.factor", "transaction.state.log.num.partitions",
+                          "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+                          "share.coordinator.state.topic.num.partitions"), 1)
 PAGE = ROOT / "docs/internals/differences.md"
 TABLE = re.compile(r"^\| What \| Kafka 4\.4 \|.*\n(\|.*\n)*", re.M)
 

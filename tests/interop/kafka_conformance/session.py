@@ -10,7 +10,7 @@ SOFTWARE = {"client_software_name": "comparison", "client_software_version": "1"
 # Kafka's controller answers these before its broker knows of the change.
 CHANGES = {"CreateTopics", "DeleteTopics", "CreatePartitions", "AlterConfigs", "IncrementalAlterConfigs", "CreateAcls", "DeleteAcls",
            "AlterClientQuotas", "AlterUserScramCredentials"}
-PROSE = {"error_message", "batch_index_error_message", "documentation"}
+PROSE = {"error_message", "batch_index_error_message", "acknowledge_error_message", "documentation"}
 # Values that each broker chooses. Only whether they are set is compared.
 CHOSEN = {"port", "cluster_id", "log_dir", "total_bytes", "usable_bytes", "finalized_features_epoch", "transaction_start_time_ms",
           "producer_id", "member_id", "leader"}
@@ -59,6 +59,10 @@ class Session:
         if api in CHANGES:
             self._await_metadata()
         return reply
+
+    def note(self, case, **values):
+        """Keeps values that the scenario has taken from replies."""
+        self.replies[case] = dict(self._flatten("", "", values))
 
     def topic(self, partitions=2):
         """Creates the topic, and returns the fields that name it in old and new versions."""
