@@ -188,7 +188,7 @@ void OffsetCopier::Commit(const std::string& group, const SourceGroup& source) {
   const auto committed = [this](const group::Commit& written) {
     // Other errors pass, or say that the group has members here.
     constexpr ErrorCode kLasting[] = {ErrorCode::kPolicyViolation, ErrorCode::kInvalidGroupId,
-                                      ErrorCode::kOffsetMetadataTooLarge};
+                                      ErrorCode::kOffsetMetadataTooLarge, ErrorCode::kGroupIdNotFound};
     ErrorCode error = ErrorCode::kNone;
     for (const auto& topic : written.topics) {
       for (const auto& partition : topic.partitions) {
@@ -196,8 +196,9 @@ void OffsetCopier::Commit(const std::string& group, const SourceGroup& source) {
       }
     }
     if (error != ErrorCode::kNone)
-      AddFault(
-          {cluster::kLinkBlocked, absl::StrCat(Sv(ErrorCodeName(error)), " for the offsets of group ", written.group)});
+      AddFault({cluster::kLinkBlocked,
+                absl::StrCat(Sv(ErrorCodeName(error)), " for the offsets of group ", written.group,
+                             error == ErrorCode::kGroupIdNotFound ? ", which is a share group here" : "")});
     if (--asking_ == 0) Record();
   };
   groups_->CommitOffsets(std::move(commit), Then(committed));

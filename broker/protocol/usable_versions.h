@@ -48,6 +48,7 @@ inline Versions UsableVersions(const FindCoordinatorRequest& request) {
   return request.coordinator_keys.empty() ? Versions{1, 3} : Versions{4, 4};
 }
 inline Versions UsableVersions(const ListGroupsRequest& request) {
+  if (!request.types_filter.empty()) return {5, 5};
   return request.states_filter.empty() ? Versions{0, 5} : Versions{4, 5};
 }
 inline Versions UsableVersions(const DescribeGroupsRequest& request) {
@@ -61,6 +62,10 @@ inline Versions UsableVersions(const OffsetFetchRequest& request) {
 }
 inline Versions UsableVersions(const OffsetCommitRequest&) { return {2, 8}; }
 inline Versions UsableVersions(const DeleteGroupsRequest&) { return {0, 2}; }
+inline Versions UsableVersions(const ShareGroupDescribeRequest&) { return {1, 1}; }
+inline Versions UsableVersions(const DescribeShareGroupOffsetsRequest&) { return {0, 1}; }
+inline Versions UsableVersions(const AlterShareGroupOffsetsRequest&) { return {0, 0}; }
+inline Versions UsableVersions(const DeleteShareGroupOffsetsRequest&) { return {0, 0}; }
 
 inline Versions UsableVersions(const CreateTopicsRequest& request) {
   const bool restores = std::ranges::any_of(request.topics, [](const auto& one) { return !one.restore_id.empty(); });

@@ -29,8 +29,21 @@ def test_failover_names_the_groups_that_would_skip_records(tmp_path):
         for group in ("replayed", "moved", "moved-later", "deleted", "lost", "busy"):
             reset(east, group, 50)
         reset(east, "slow", 5, "trimmed")
-        west.synod("link", "create", "east", "--topics", ".*", *west.source_file("east", east.bootstrap()))
+        source = west.source_file("east", east.bootstrap())
+        east.synod("group", "reset-offsets", "jobs", "--share", "--topic", "orders", "--to-offset", 7, "--execute")
+        uncopied = "share groups are not copied: jobs. So that a share group skips nothing, run `synod group reset-offsets"
+        assert uncopied in west.synod("link", "create", "east", "--topics", ".*", "--check", *source)
+        west.synod("link", "create", "east", "--topics", ".*", *source)
         wait_for_offset(west, "replayed", 50)
+        wait(lambda: uncopied in west.synod("link", "promote", "east", *source, code=None), "the promotion names the share group")
+        assert "jobs" not in west.synod("group", "list")
+
+        # A share group here keeps out the offsets of the source's consumer group of that name.
+        west.synod("group", "reset-offsets", "clash", "--share", "--topic", "orders", "--to-earliest", "--execute")
+        reset(east, "clash", 50)
+        wait(lambda: "group clash, which is a share group here" in west.synod("link", "describe", "east", code=None), "a fault")
+        west.synod("group", "delete", "clash")
+        wait_for_offset(west, "clash", 50)
         wait(lambda: "no group would skip records" in west.synod("link", "failover", "east"), "all groups are read")
 
         # The brokers do not record mere progress at once, and it must not look like a group that is ahead.
@@ -57,6 +70,7 @@ def test_failover_names_the_groups_that_would_skip_records(tmp_path):
             "deleted": "orders-0 is at 50 here and its offset was deleted at the source",
             "lost": "orders-0 has no offset here and had 50 at the source"}
         assert "cannot tell" not in said
+        assert "does not copy the progress of share groups" in said
         said = west.synod("link", "failover", "east", "trimmed")
         assert skipping(said) == {"slow": "trimmed-0 is at 5 but this cluster's log starts at 10"}, said
 

@@ -175,6 +175,7 @@ def test_b30_b35_files_that_are_gone_are_not_promised_and_offsets_skip_no_new_re
 def test_b35_offsets_that_were_not_moved_yet_are_found_and_missing_ones_are_an_error(site):
     site.create("unmoved", 2)
     site.produce("unmoved", range(10), "-p", "0")
+    site.synod("group", "reset-offsets", "jobs", "--share", "--topic", "unmoved", "--to-earliest", "--execute")
     site.synod("topic", "delete", "unmoved")
     topic_id = listed(site, "unmoved")["id"]
     # As a coordinator that is down leaves them.
@@ -183,7 +184,9 @@ def test_b35_offsets_that_were_not_moved_yet_are_found_and_missing_ones_are_an_e
         site.synod("create", "--", f"/consumers/late{path}", data)
     # As a controller of release 0.4 leaves it.
     site.synod("rm", f"/synod/kept_offsets/{topic_id}")
-    assert "groups that are not listed were not kept" in site.synod("topic", "undelete", "unmoved", "--as", "moved", "--groups", code=1)
+    said = site.synod("topic", "undelete", "unmoved", "--as", "moved", "--groups", code=1)
+    assert "groups that are not listed were not kept" in said
+    assert "share groups have lost their progress" in said
     assert committed(site, "late", "moved")[0] == (6, "a note")
 
 

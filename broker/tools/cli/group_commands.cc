@@ -1,4 +1,4 @@
-// group list, describe, delete; reset-offsets is in group_reset.cc.
+// group list, describe, delete; reset-offsets is in group_reset.cc, and config in group_config.cc.
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +12,7 @@
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/group_config.h"
 #include "broker/tools/cli/group_reset.h"
 #include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
@@ -59,12 +60,15 @@ struct PartitionRow {
   std::optional<int64_t> committed, start, end;
   std::optional<broker::PartitionLag> lag;
   const kafka::Member* member = nullptr;
+  kafka::ShareOffset share;  // in place of `lag` and `member`; its start offset is also `committed`
 
-  std::optional<int64_t> unread() const { return lag.has_value() ? std::optional(lag->unread) : std::nullopt; }
+  std::optional<int64_t> unread() const { return lag.has_value() ? std::optional(lag->unread) : share.lag; }
+  std::optional<int64_t> deleted() const { return lag.has_value() ? std::optional(lag->deleted) : share.deleted; }
 };
 struct GroupProgress {
   std::map<TopicPartition, PartitionRow> rows;
   broker::GroupLag lag;
+  std::optional<kafka::ShareTotals> share;
 };
 
 // DescribeGroups shows every group in the classic form. The protocol stays unknown while the coordinator loads groups.
@@ -110,6 +114,22 @@ absl::StatusOr<GroupProgress> ProgressOf(BrokerConnections& brokers, const Group
   return progress;
 }
 
+// The coordinator counts a share group's lag, because records after the start offset may be finished.
+absl::StatusOr<GroupProgress> ShareProgressOf(BrokerConnections& brokers, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::ShareOffsets offsets, ShareOffsetsOf(brokers, name));
+  Offsets all;
+  for (const auto& [partition, offset] : offsets.partitions) all[partition] = 0;
+  SYNOD_ASSIGN_OR_RETURN(GroupProgress progress, ProgressOf(brokers, {}, all));  // for the ends of the logs
+  for (auto& [partition, row] : progress.rows) {
+    row.share = offsets.partitions.at(partition);
+    row.committed = row.share.start;
+    row.lag.reset();
+  }
+  progress.share = offsets.Totals();
+  progress.lag = progress.share->lag;
+  return progress;
+}
+
 std::string DescriptionJson(const std::string& name, const GroupDescription& group, const GroupProgress& progress) {
   JsonValue partitions = JsonValue::array();
   for (const auto& [partition, row] : progress.rows) {
@@ -120,7 +140,10 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                           {"lag", NumberOrNull(row.unread())},
                           {"member", row.member == nullptr ? JsonValue() : JsonValue(row.member->id)},
                           {"start_offset", NumberOrNull(row.start)},
-                          {"deleted_unread", row.lag.has_value() ? JsonValue(row.lag->deleted) : JsonValue()}});
+                          {"deleted_unread", NumberOrNull(row.deleted())}});
+    if (!progress.share) continue;
+    partitions.back()["on_loan"] = NumberOrNull(row.share.on_loan);
+    partitions.back()["given_up"] = NumberOrNull(row.share.given_up);
   }
   JsonValue members = JsonValue::array();
   for (const kafka::Member& member : group.members) {
@@ -129,21 +152,26 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                        {"host", member.host},
                        {"partitions", member.partitions.size()}});
   }
-  return JsonText({{"group", name},
-                   {"state", group.state},
-                   {"assignor", group.assignor},
-                   {"type", group.type},
-                   {"group_protocol", group.group_protocol.empty() ? JsonValue() : JsonValue(group.group_protocol)},
-                   {"coordinator", group.coordinator},
-                   {"partitions", partitions},
-                   {"members", members},
-                   {"lag", NumberOrNull(progress.lag.total())},
-                   {"lag_details",
-                    {{"known", progress.lag.unread},
-                     {"deleted_unread", progress.lag.deleted},
-                     {"unknown_partitions", progress.lag.unknown},
-                     {"uncommitted_partitions", progress.lag.uncommitted},
-                     {"unassigned_partitions", progress.lag.unassigned}}}});
+  JsonValue json = {{"group", name},
+                    {"state", group.state},
+                    {"assignor", group.assignor},
+                    {"type", group.type},
+                    {"group_protocol", group.group_protocol.empty() ? JsonValue() : JsonValue(group.group_protocol)},
+                    {"coordinator", group.coordinator},
+                    {"partitions", partitions},
+                    {"members", members},
+                    {"lag", NumberOrNull(progress.lag.total())},
+                    {"lag_details",
+                     {{"known", progress.lag.unread},
+                      {"deleted_unread", progress.lag.deleted},
+                      {"unknown_partitions", progress.lag.unknown},
+                      {"uncommitted_partitions", progress.lag.uncommitted},
+                      {"unassigned_partitions", progress.lag.unassigned}}}};
+  if (progress.share) {
+    json["on_loan"] = NumberOrNull(progress.share->on_loan);
+    json["given_up"] = NumberOrNull(progress.share->given_up);
+  }
+  return JsonText(json);
 }
 
 std::string CountedAs(int64_t count, const char* singular, const char* plural) {
@@ -151,15 +179,23 @@ std::string CountedAs(int64_t count, const char* singular, const char* plural) {
 }
 
 // What the total does not say.
-std::string LagNotes(const broker::GroupLag& lag) {
+std::string LagNotes(const broker::GroupLag& lag, const std::optional<kafka::ShareTotals>& share) {
   std::string notes;
   const auto note = [&notes](int64_t count, const char* singular, const char* plural, const char* rest) {
     if (count > 0) absl::StrAppend(&notes, CountedAs(count, singular, plural), rest, "\n");
   };
-  note(lag.deleted, "record was", "records were", " deleted before the group read that far.");
-  note(lag.unknown, "partition has", "partitions have",
+  const kafka::ShareTotals totals = share.value_or(kafka::ShareTotals());
+  note(totals.given_up.value_or(0), "record was", "records were",
+       " given up at the delivery limit; the leaders' logs have the offsets.");
+  note(lag.deleted, "record was", "records were",
+       share ? " deleted before the group had finished." : " deleted before the group read that far.");
+  note(totals.failed, "partition is", "partitions are",
+       " not delivered, because the stored progress cannot be read; use `synod group reset-offsets`.");
+  note(lag.unknown - totals.failed, "partition has", "partitions have",
        " an unknown lag, because no leader told the offsets; see `synod health`.");
-  note(lag.uncommitted, "partition has", "partitions have", " no commit yet; the lag there is the whole log.");
+  note(lag.uncommitted, "partition has", "partitions have",
+       share ? " no start offset yet; share.auto.offset.reset will choose it."
+             : " no commit yet; the lag there is the whole log.");
   note(lag.unassigned, "partition of these topics has", "partitions of these topics have",
        " neither a commit nor a member; the lag there is not counted.");
   return notes;
@@ -169,23 +205,31 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
                       const GroupProgress& progress) {
   const auto& rows = progress.rows;
   std::vector<std::vector<std::string>> table = {{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"}};
+  if (progress.share) table[0] = {"TOPIC", "PARTITION", "START", "END", "LAG", "ON-LOAN", "GIVEN-UP", "DELETED"};
   for (const auto& [partition, row] : rows) {
     table.push_back({partition.topic, absl::StrCat(partition.partition), Number(row.committed), Number(row.end),
-                     Number(row.unread()), row.member == nullptr ? "-" : row.member->id});
+                     Number(row.unread())});
+    if (progress.share) {
+      table.back().insert(table.back().end(),
+                          {Number(row.share.on_loan), Number(row.share.given_up), Number(row.deleted())});
+    } else {
+      table.back().push_back(row.member == nullptr ? "-" : row.member->id);
+    }
   }
   if (!rows.empty()) env.io.out << AlignedTable(table) << "\n";
   table = {{"MEMBER", "CLIENT", "HOST", "PARTITIONS"}};
   for (const kafka::Member& member : group.members)
     table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
   if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
-  env.io.out << LagNotes(progress.lag) << env.Shown(name) << ": " << group.state << ", " << group.members.size()
-             << (group.members.size() == 1 ? " member" : " members");
+  env.io.out << LagNotes(progress.lag, progress.share) << env.Shown(name) << ": " << group.state << ", "
+             << group.members.size() << (group.members.size() == 1 ? " member" : " members");
   if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
   env.io.out << (group.group_protocol == kafka::kConsumerProtocol ? ", group.protocol=consumer, " : ", ");
-  if (group.type != kafka::kConsumerGroupType) {
+  if (progress.share) env.io.out << "share group, ";
+  if (!progress.share && group.type != kafka::kConsumerGroupType) {
     env.io.out << "protocol type " << env.Shown(group.type);
   } else if (rows.empty()) {
-    env.io.out << "nothing committed yet";
+    env.io.out << (progress.share ? "no topics" : "nothing committed yet");
   } else {
     env.io.out << (progress.lag.unknown > 0 ? "at least " : "") << CountedAs(progress.lag.unread, "record", "records")
                << " behind";
@@ -200,12 +244,14 @@ int Describe(Environment& env, const std::string& name) {
   if (access.brokers == nullptr) return access.code;
   auto group = DescribeGroup(*access.brokers, name);
   if (!group.ok()) return FailBrokers(env, group.status());
-  auto committed = CommittedOffsets(*access.brokers, name);
+  const bool share = group->is_share();
+  const absl::StatusOr<Offsets> committed = share ? Offsets() : CommittedOffsets(*access.brokers, name);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
-  const auto progress = ProgressOf(*access.brokers, *group, *committed);
+  const auto progress =
+      share ? ShareProgressOf(*access.brokers, name) : ProgressOf(*access.brokers, *group, *committed);
   if (!progress.ok()) return FailBrokers(env, progress.status());
-  AddGroupProtocol(*access.brokers, name, &*group);
+  if (!share) AddGroupProtocol(*access.brokers, name, &*group);
   if (env.settings.json) {
     env.io.out << DescriptionJson(name, *group, *progress) << std::endl;
   } else {
@@ -216,12 +262,31 @@ int Describe(Environment& env, const std::string& name) {
 
 struct DeleteOptions {
   std::string group;
+  std::optional<std::string> topic;
   bool force = false;
 };
+
+int DeleteTopicProgress(Environment& env, BrokerConnections& brokers, const DeleteOptions& o,
+                        const std::string& topic) {
+  const auto group = DescribeGroup(brokers, o.group);
+  if (!group.ok()) return FailBrokers(env, group.status());
+  if (group->state == kNobody) return NoSuchGroup(env, o.group);
+  if (!group->is_share()) return env.Refuse(o.group + " is not a share group, so --topic does not apply to it");
+  const std::string what = absl::StrCat("the progress of ", o.group, " in ", topic);
+  if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete " + what + "?"))
+    return env.Refuse("nothing was deleted");
+  if (const absl::Status deleted = DeleteShareTopic(brokers, o.group, topic); !deleted.ok())
+    return FailChange(env, deleted);
+  env.io.out << (env.settings.json ? JsonText({{"group", o.group}, {"topic", topic}, {"deleted", true}})
+                                   : env.Shown("Deleted " + what))
+             << std::endl;
+  return kExitOk;
+}
 
 int Delete(Environment& env, const DeleteOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
+  if (o.topic) return DeleteTopicProgress(env, *access.brokers, o, *o.topic);
   if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
     return env.Refuse("nothing was deleted");
   const absl::Status deleted = DeleteGroup(*access.brokers, o.group);
@@ -238,12 +303,15 @@ int Delete(Environment& env, const DeleteOptions& o) {
 }  // namespace
 
 void AddGroup(CLI::App& app, Environment& env, Run& run) {
-  CLI::App* group = app.add_subcommand("group", "List, describe and delete consumer groups, and reset their offsets");
+  CLI::App* group =
+      app.add_subcommand("group", "List, describe, configure, reset and delete consumer groups and share groups");
   group->require_subcommand(1);
   group->footer(
       "Examples:\n  synod group list\n  synod group describe billing\n"
       "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
-      "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n  synod group delete billing");
+      "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n"
+      "  synod group reset-offsets jobs --share --topic orders --to-earliest --execute\n"
+      "  synod group config jobs --config share.record.lock.duration.ms=45s\n  synod group delete billing");
   group->add_subcommand("list", "List the groups with their states and protocol types")->callback([&env, &run] {
     run = [&env] { return ListGroups(env); };
   });
@@ -253,9 +321,11 @@ void AddGroup(CLI::App& app, Environment& env, Run& run) {
   describe->add_option("GROUP", *described, "Group ID")->required();
   describe->callback([described, &env, &run] { run = [described, &env] { return Describe(env, *described); }; });
   AddResetOffsets(*group, env, run);
+  AddGroupConfigVerb(*group, env, run);
   auto deleted = std::make_shared<DeleteOptions>();
   CLI::App* remove = group->add_subcommand("delete", "Delete a group that has no members, and its committed offsets");
   remove->add_option("GROUP", deleted->group, "Group ID")->required();
+  remove->add_option("--topic", deleted->topic, "Keep this share group, and delete only its progress in this topic");
   remove->add_flag("-f,--force", deleted->force, "Do not ask for confirmation on a terminal");
   remove->callback([deleted, &env, &run] { run = [deleted, &env] { return Delete(env, *deleted); }; });
 }

@@ -20,16 +20,34 @@ struct ResetOptions {
   std::string group;
   std::vector<std::string> topics;   // TOPIC or TOPIC:0,2
   std::vector<LogPosition> targets;  // one is right
+  bool share = false;
   bool execute = false;
 };
 
-// The partitions that --topic names, or all that the group has committed.
-absl::StatusOr<std::vector<TopicPartition>> Chosen(BrokerConnections& brokers, const std::vector<TopicChoice>& choices,
-                                                   const Offsets& committed) {
-  std::set<TopicPartition> chosen;
-  if (choices.empty()) {
-    for (const auto& [partition, offset] : committed) chosen.insert(partition);
+// Where a group stands. A share group's start offsets count as its commits.
+struct GroupPositions {
+  Offsets committed;
+  std::set<TopicPartition> partitions;  // a share group also has some without a start offset
+};
+
+absl::StatusOr<GroupPositions> PositionsOfGroup(BrokerConnections& brokers, const std::string& name, bool share) {
+  GroupPositions positions;
+  if (share) {
+    SYNOD_ASSIGN_OR_RETURN(const kafka::ShareOffsets offsets, ShareOffsetsOf(brokers, name));
+    for (const auto& [partition, offset] : offsets.partitions) positions.partitions.insert(partition);
+    positions.committed = offsets.Starts();
+  } else {
+    SYNOD_ASSIGN_OR_RETURN(positions.committed, CommittedOffsets(brokers, name));
+    for (const auto& [partition, offset] : positions.committed) positions.partitions.insert(partition);
   }
+  return positions;
+}
+
+// The partitions that --topic names, or all of the group's.
+absl::StatusOr<std::vector<TopicPartition>> Chosen(BrokerConnections& brokers, const std::vector<TopicChoice>& choices,
+                                                   const std::set<TopicPartition>& all) {
+  std::set<TopicPartition> chosen;
+  if (choices.empty()) chosen = all;
   for (const TopicChoice& choice : choices) {
     auto topic = brokers.Topic(choice.topic);
     if (!topic.ok()) return topic.status();
@@ -44,8 +62,8 @@ absl::StatusOr<std::vector<TopicPartition>> Chosen(BrokerConnections& brokers, c
   return std::vector<TopicPartition>(chosen.begin(), chosen.end());
 }
 
-void PrintPlan(Environment& env, const ResetOptions& o, const Offsets& committed, const Offsets& plan) {
-  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", "COMMITTED", "NEW"}};
+void PrintPlan(Environment& env, const ResetOptions& o, bool share, const Offsets& committed, const Offsets& plan) {
+  std::vector<std::vector<std::string>> rows = {{"TOPIC", "PARTITION", share ? "START" : "COMMITTED", "NEW"}};
   for (const auto& [partition, offset] : plan) {
     const auto present = committed.find(partition);
     const bool known = present != committed.end();
@@ -82,9 +100,14 @@ int Reset(Environment& env, const ResetOptions& o) {
   if (!group->members.empty())
     return env.Refuse(absl::StrCat(o.group, " has ", group->members.size(),
                                    " active members; stop them before you reset its offsets"));
-  auto committed = CommittedOffsets(*access.brokers, o.group);
-  if (!committed.ok()) return FailBrokers(env, committed.status());
-  auto partitions = Chosen(*access.brokers, choices, *committed);
+  const auto positions = PositionsOfGroup(*access.brokers, o.group, group->is_share());
+  if (!positions.ok()) return FailBrokers(env, positions.status());
+  const Offsets& committed = positions->committed;
+  const bool share = o.share || group->is_share();
+  if (share && !group->is_share() && (group->state != "Dead" || !committed.empty()))
+    return env.Refuse(absl::StrCat(
+        o.group, " is not a share group; leave out --share, or first run `synod group delete ", o.group, "`"));
+  auto partitions = Chosen(*access.brokers, choices, positions->partitions);
   if (!partitions.ok()) return FailBrokers(env, partitions.status());
   if (partitions->empty()) return env.Refuse(o.group + " has no committed offsets; name its topics with --topic");
   const bool by_time = target.kind == LogPosition::Kind::kTime;
@@ -95,19 +118,22 @@ int Reset(Environment& env, const ResetOptions& o) {
     const auto log = logs->find(partition);
     if (log == logs->end())
       return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader, so its offsets are unavailable"));
-    const auto present = committed->find(partition);
-    if (present != committed->end()) log->second.committed = present->second;
+    const auto present = committed.find(partition);
+    if (present != committed.end()) log->second.committed = present->second;
     const auto offset = Resolve(target, log->second);
     if (!offset.has_value())
       return env.Refuse(absl::StrCat(o.group, " has no committed offset for ", ToString(partition), " to shift from"));
     plan[partition] = *offset;
   }
   if (o.execute) {
-    const absl::Status done = CommitOffsets(*access.brokers, o.group, plan);
+    const absl::Status done =
+        share ? SetShareStarts(*access.brokers, o.group, plan) : CommitOffsets(*access.brokers, o.group, plan);
     if (!done.ok()) return FailChange(env, done);
   }
-  PrintPlan(env, o, *committed, plan);
-  if (committed->empty()) env.Notice(o.group + " is a new group; `synod group list` lists the existing ones");
+  PrintPlan(env, o, share, committed, plan);
+  if (committed.empty() && !group->is_share())
+    env.Notice(absl::StrCat(o.group, " is a new group", share ? "" : " (a consumer group, without --share)",
+                            "; `synod group list` lists the existing ones"));
   if (!o.execute) env.Notice("dry run: nothing was changed; add --execute to reset the offsets");
   return kExitOk;
 }
@@ -151,6 +177,7 @@ void AddResetOffsets(CLI::App& group, Environment& env, Run& run) {
       ->check([](const std::string& text) {
         return ParseMoment(text).has_value() ? "" : "expected a time such as 2026-12-19T08:30:00, got " + text;
       });
+  verb->add_flag("--share", o->share, "If the group does not exist, create a share group with these start offsets");
   verb->add_flag("--execute", o->execute, "Apply the new offsets; without it, they are only printed (dry run)");
   verb->callback([o, &env, &run] { run = [o, &env] { return Reset(env, *o); }; });
 }

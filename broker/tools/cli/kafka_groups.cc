@@ -6,6 +6,7 @@
 
 #include "broker/cluster/kept_offsets.h"
 #include "broker/model/error_code.h"
+#include "broker/tools/cli/kafka_topics.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::cli {
@@ -62,13 +63,20 @@ GroupList ListGroups(BrokerConnections& brokers) {
 }
 
 absl::StatusOr<GroupDescription> DescribeGroup(BrokerConnections& brokers, const std::string& name) {
-  const auto query = [&](kafka::KafkaConnection& to) { return OnlyGroup(kafka::DescribeGroups(to, {&name, 1})); };
+  bool share = false;
+  const auto query = [&](kafka::KafkaConnection& to) {
+    auto found = OnlyGroup(kafka::DescribeGroups(to, {&name, 1}));
+    if (!found.ok() || found->error_code != 0 || found->state != "Dead") return found;
+    found = OnlyGroup(kafka::DescribeShareGroups(to, {&name, 1}));
+    share = found.ok() && found->error_code == 0 && found->type == kafka::kShareProtocol;
+    return found;
+  };
   int32_t coordinator = -1;
   SYNOD_ASSIGN_OR_RETURN(kafka::GroupDescription group, AskGroupCoordinator(brokers, name, query, &coordinator));
   if (group.type.empty()) group.type = kafka::kConsumerGroupType;
   std::sort(group.members.begin(), group.members.end(),
             [](const auto& a, const auto& b) { return std::tie(a.client_id, a.id) < std::tie(b.client_id, b.id); });
-  return GroupDescription{std::move(group), coordinator};
+  return GroupDescription{std::move(group), coordinator, share ? kafka::kShareProtocol : ""};
 }
 
 absl::StatusOr<Offsets> CommittedOffsets(BrokerConnections& brokers, const std::string& group) {
@@ -105,6 +113,7 @@ absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const st
       const auto error = static_cast<broker::ErrorCode>(code);
       if (error == broker::ErrorCode::kUnknownMemberId)
         return absl::FailedPreconditionError("it has members; stop them");
+      if (error == broker::ErrorCode::kGroupIdNotFound) return absl::FailedPreconditionError("it is now a share group");
       if (error == broker::ErrorCode::kOperationNotAttempted)
         return absl::AbortedError("it is committing an offset for " + ToString(partition));
       if (error == broker::ErrorCode::kUnknownTopicOrPartition)
@@ -124,6 +133,26 @@ absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group) {
   if (outcome.error_code != Code(broker::ErrorCode::kNonEmptyGroup)) return status;
   return {status.code(),
           "group " + group + " is not empty: stop its members, and let transactions that have sent it offsets end"};
+}
+
+absl::StatusOr<kafka::ShareOffsets> ShareOffsetsOf(BrokerConnections& brokers, const std::string& group) {
+  const auto query = [&](kafka::KafkaConnection& to) { return OnlyGroup(kafka::FetchShareOffsets(to, {&group, 1})); };
+  int32_t coordinator = -1;
+  return AskGroupCoordinator(brokers, group, query, &coordinator);
+}
+
+absl::Status SetShareStarts(BrokerConnections& brokers, const std::string& group, const Offsets& starts) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome,
+                         brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
+                                          [&](auto& to) { return kafka::AlterShareOffsets(to, group, starts); }));
+  return OutcomeStatus(outcome, "group " + group);
+}
+
+absl::Status DeleteShareTopic(BrokerConnections& brokers, const std::string& group, const std::string& topic) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Outcome outcome,
+                         brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
+                                          [&](auto& to) { return kafka::DeleteShareOffsets(to, group, topic); }));
+  return OutcomeStatus(outcome, absl::StrCat("group ", group, ", topic ", topic));
 }
 
 }  // namespace synod::cli

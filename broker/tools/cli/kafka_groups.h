@@ -1,4 +1,4 @@
-// What can be done to consumer groups.
+// What can be done to consumer groups and share groups.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,14 @@
 #include "absl/status/statusor.h"
 #include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/client/groups.h"
+#include "broker/tools/client/share_groups.h"
 
 namespace synod::cli {
+
+// For the commands that bring topics without the progress of their share groups.
+inline constexpr char kShareStartAdvice[] =
+    "So that a share group skips nothing, run `synod group reset-offsets GROUP --share --topic TOPIC --to-earliest "
+    "--execute` (or --to-datetime) before its workers start";
 
 struct GroupList {
   kafka::ListedGroups groups;
@@ -21,6 +27,8 @@ GroupList ListGroups(BrokerConnections& brokers);
 struct GroupDescription : kafka::GroupDescription {
   int32_t coordinator = -1;
   std::string group_protocol = {};  // empty: unknown
+
+  bool is_share() const { return group_protocol == kafka::kShareProtocol; }
 };
 absl::StatusOr<GroupDescription> DescribeGroup(BrokerConnections& brokers, const std::string& name);
 
@@ -34,5 +42,10 @@ absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const st
                                             const Offsets& offsets, const kafka::OffsetMetadata& metadata);
 // With all it has committed. NotFound; FailedPrecondition: it has members.
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group);
+
+absl::StatusOr<kafka::ShareOffsets> ShareOffsetsOf(BrokerConnections& brokers, const std::string& group);
+// FailedPrecondition for both: the group has members. The first creates the share group if there is none.
+absl::Status SetShareStarts(BrokerConnections& brokers, const std::string& group, const Offsets& starts);
+absl::Status DeleteShareTopic(BrokerConnections& brokers, const std::string& group, const std::string& topic);
 
 }  // namespace synod::cli

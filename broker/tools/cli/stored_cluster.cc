@@ -54,7 +54,9 @@ class StoredClusterMonitor final : public BrokerMonitor {
       if (!losses.ok() && !absl::IsPermissionDenied(losses.status())) return losses.status();
       if (!cluster.exists && losses.ok() && std::ranges::all_of(*losses, &broker::cluster::Loss::acknowledged))
         return absl::OkStatus();
-      const std::set<int32_t> skipped = security_ != nullptr ? Contact(cancelled, &cluster) : std::set<int32_t>();
+      const std::set<int32_t> skipped = security_ != nullptr
+                                            ? Contact(cancelled, quorum && reader.MayHaveShareGroups(root), &cluster)
+                                            : std::set<int32_t>();
       reports.push_back(ReportOf(root, cluster.health));
       if (!skipped.empty()) {
         absl::StrAppend(&reports.back().summary, " No listener of ", kafka::BrokerNames(skipped),
@@ -73,7 +75,7 @@ class StoredClusterMonitor final : public BrokerMonitor {
 
  private:
   // A broker that hangs stays registered until its session expires. Returns the brokers without a suitable listener.
-  std::set<int32_t> Contact(const std::function<bool()>& cancelled, StoredCluster* cluster) const {
+  std::set<int32_t> Contact(const std::function<bool()>& cancelled, bool share_groups, StoredCluster* cluster) const {
     std::set<int32_t> skipped;
     for (const auto& [id, registration] : cluster->registrations) {
       const std::optional<std::string> address = ClientAddress(registration, {security_->protocol, listener_});
@@ -82,8 +84,16 @@ class StoredClusterMonitor final : public BrokerMonitor {
       const absl::Status status = kafka::KafkaConnection::Probe(*address, *security_, timeout_);
       if (!status.ok()) cluster->health.unreachable[id] = absl::StrCat(*address, ": ", status.message());
       if (status.ok() && cluster->health.degraded.contains(id)) AskForMinInsync(id, *address, &cluster->health);
+      if (status.ok() && share_groups) AskForShareGroups(*address, &cluster->health);
     }
     return skipped;
+  }
+
+  // As far as the broker tells, and the user may describe them.
+  void AskForShareGroups(const std::string& address, kafka::ClusterHealth* health) const {
+    const auto connection = kafka::KafkaConnection::Open(address, *security_, timeout_);
+    if (!connection.ok()) return;
+    if (auto groups = kafka::SummarizeShareGroups(**connection); groups.ok()) health->share_groups.merge(*groups);
   }
 
   // Only the leader knows the value in its file. If it does not tell, its partitions count as under-replicated only.
@@ -332,6 +342,13 @@ absl::Status StoredClusterReader::ReadLinks(const std::string& root, kafka::Clus
       broker::cluster::AddLinkReports(report.data.value_or(""), &health->links);
   }
   return absl::OkStatus();
+}
+
+bool StoredClusterReader::MayHaveShareGroups(const std::string& root) {
+  const auto results = ReadEach({client::ReadOperation::Exists(root + std::string(broker::cluster::kSharesPath))});
+  if (!results.ok() || results->empty()) return false;
+  const client::ReadResult& shares = results->front();
+  return shares.stat.has_value() ? shares.stat->num_children > 0 : shares.error == client::ErrorCode::kNoAuth;
 }
 
 absl::StatusOr<std::vector<std::string>> StoredClusterReader::FindRoots() {

@@ -51,6 +51,8 @@ class StoredClusterReader {
   absl::StatusOr<std::map<std::string, broker::cluster::RecoveryReports>> ReadReports(const StoredCluster& cluster);
   // Those of the first 1,000 top-level znodes that are the chroot of a cluster; none if the root may not be listed.
   absl::StatusOr<std::vector<std::string>> FindRoots();
+  // Also true if an ACL hides the answer.
+  bool MayHaveShareGroups(const std::string& root);
 
  private:
   template <typename T, typename Send>

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "broker/cluster/link_znodes.h"
@@ -19,6 +20,7 @@
 #include "broker/tools/cli/accepted_loss.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_znodes.h"
+#include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/quarantined_topics.h"
 #include "broker/tools/cli/undeleted_offsets.h"
@@ -201,6 +203,10 @@ class Undeletion {
                      lack_.empty() ? "" : ", perhaps without some records");
     env_.io.out << (env_.settings.json ? JsonText(json) : env_.Shown(text)) << std::endl;
     env_.Notice("restart its producers before they write to it");
+    // An ACL may hide that znode.
+    if (const auto shares = znodes_.Get(cluster::kSharesPath);
+        !shares.ok() || (*shares && (*shares)->stat.num_children > 0))
+      env_.Notice(absl::StrCat("share groups have lost their progress in it. ", kShareStartAdvice));
     return absl::OkStatus();
   }
 

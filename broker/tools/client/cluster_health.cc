@@ -184,6 +184,25 @@ void AddUnfinishedRestores(const ClusterHealth& cluster, HealthVerdict* verdict)
       verdict);
 }
 
+// Dropped records are no fault of the cluster, and their counts last until a reset, so they do not change the level.
+void AddShareGroupState(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  std::set<std::string> stalled, dropping;
+  for (const auto& [name, totals] : cluster.share_groups) {
+    if (totals.failed > 0) stalled.insert(name);
+    if (totals.given_up > 0 || totals.lag.deleted > 0) dropping.insert(name);
+  }
+  const auto groups = [](const std::set<std::string>& names) {
+    return (names.size() == 1 ? "share group " : "share groups ") + SomeTopicNames(names);
+  };
+  if (!stalled.empty())
+    AddHealthWarning(absl::StrCat("The stored progress of ", groups(stalled), " cannot be read, which stops delivery."),
+                     "Run `synod group describe`, and reset the partitions without a start offset.", verdict);
+  if (dropping.empty()) return;
+  absl::StrAppend(&verdict->summary, " Records of ", groups(dropping), " were given up, or deleted unfinished.");
+  if (verdict->advice.empty())
+    verdict->advice = absl::StrCat("See `synod group describe ", Printable(*dropping.begin()), "`.");
+}
+
 void AddMaintenanceNote(const ClusterHealth& cluster, HealthVerdict* verdict) {
   std::set<int32_t> ids;
   for (const auto& [id, condition] : cluster.conditions) {
@@ -305,6 +324,7 @@ HealthVerdict ClusterHealth::Assess() const {
   AddLossWarning(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   AddUnreplicatedTopics(*this, &verdict);
+  AddShareGroupState(*this, &verdict);
   return verdict;
 }
 

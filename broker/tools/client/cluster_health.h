@@ -17,6 +17,7 @@
 #include "broker/cluster/recovery_records.h"
 #include "broker/model/ids.h"
 #include "broker/tools/client/leaderless.h"
+#include "broker/tools/client/share_groups.h"
 
 namespace synod::kafka {
 
@@ -59,7 +60,7 @@ struct ClusterHealth {
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
   // Names the worst problem, then a faulty log directory, the links, unfinished restores, the losses, the brokers in
-  // maintenance, and the topics with one replica, which are no fault.
+  // maintenance, the topics with one replica, which are no fault, and share groups that are stalled or dropped records.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;
@@ -69,6 +70,7 @@ struct ClusterHealth {
   bool has_cluster_id = true;
   BrokerConditions conditions;
   broker::cluster::LinkReports links;
+  std::map<std::string, ShareTotals> share_groups;
   std::set<std::string> restoring;  // topics whose restore has not ended
   bool knows_waits = false;         // AddWaits was called for all topics that have any
   absl::StatusOr<std::vector<broker::cluster::Loss>> losses = std::vector<broker::cluster::Loss>();  // oldest first

@@ -12,7 +12,7 @@ namespace synod::kafka {
 namespace {
 
 constexpr auto kTopicResource = static_cast<int8_t>(ConfigResource::kTopic);
-constexpr int8_t kTopicSource = 1, kBrokerSource = 2, kAllBrokersSource = 3, kDefaultSource = 5;
+constexpr int8_t kTopicSource = 1, kBrokerSource = 2, kAllBrokersSource = 3, kDefaultSource = 5, kGroupSource = 8;
 
 std::string NoEffectReason(absl::string_view documentation) {
   if (!absl::ConsumePrefix(&documentation, broker::cluster::kNoEffectPrefix)) return "";
@@ -41,6 +41,7 @@ absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, 
   request.include_documentation = true;
   SYNOD_ASSIGN_OR_RETURN(const auto response, Call(connection, request));
   SYNOD_RETURN_IF_ERROR(CheckOneResult(response.results.size()));
+  if (type == ConfigResource::kGroup) return SettingsInResult(response.results[0], kGroupSource);
   const int8_t own = type == ConfigResource::kTopic ? kTopicSource : name.empty() ? kAllBrokersSource : kBrokerSource;
   return SettingsInResult(response.results[0], own);
 }

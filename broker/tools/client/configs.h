@@ -1,4 +1,4 @@
-// The settings of topics and brokers.
+// The settings of topics, brokers and groups.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ namespace synod::kafka {
 struct Setting {
   std::optional<std::string> value;
   bool is_default = false;  // nobody has set it anywhere
-  bool is_own = false;      // set for this topic or broker; if all brokers were described, for all
+  bool is_own = false;      // set for this topic, group or broker; if all brokers were described, for all
   bool is_shared = false;   // set dynamically for all brokers
   bool read_only = false;
   bool secret = false;  // brokers withhold its value
@@ -33,7 +33,7 @@ struct DescribedSettings {
 };
 
 // The numbers are those of the protocol. A broker's name is its ID, or empty for the defaults of all brokers.
-enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4, kLogger = 8 };
+enum class ConfigResource : int8_t { kTopic = 2, kBroker = 4, kLogger = 8, kGroup = 32 };
 
 // Only a broker itself describes its settings.
 absl::StatusOr<DescribedSettings> DescribeSettings(KafkaConnection& connection, ConfigResource type,

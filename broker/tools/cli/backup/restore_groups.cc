@@ -33,6 +33,10 @@ absl::StatusOr<std::vector<std::string>> AskCoordinatorsOf(BrokerConnections& br
     if (error_code == Code(kGroupAuthorizationFailed) || error_code == 0) return void(open.erase(group));
     if (error_code == Code(kUnknownMemberId))
       return fail(absl::FailedPreconditionError("group " + group + " has members; stop them"));
+    if (error_code == Code(kGroupIdNotFound))
+      return fail(absl::FailedPreconditionError(
+          "group " + group +
+          " is now a share group, which has no committed offsets; delete it, or leave out --groups"));
     // A coordinator may not know a new topic yet.
     fail(error_code == Code(kUnknownTopicOrPartition) ? absl::AbortedError(status.message()) : status);
   };

@@ -6,6 +6,7 @@
 #include "broker/cluster/link_groups.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/acl_check.h"
 #include "broker/tools/cli/links/link_command.h"
@@ -137,6 +138,7 @@ absl::Status FailOverLink(LinkCommand& command) {
     if (const absl::Status status = WarnOfSkippingGroups(command, link, topics); !status.ok())
       command.Say("warning", absl::StrCat("cannot tell which groups would skip records: ", status.message()));
   }
+  command.Say("plan", absl::StrCat("A link does not copy the progress of share groups. ", kShareStartAdvice, "."));
   WarnOfUncopiedAcls(command, link);
   command.Say("plan",
               "Records that were not copied are lost, and a transaction can be committed in one partition and aborted "

@@ -226,6 +226,11 @@ void SayInventory(LinkCommand& command, const StoredLink& link, const std::vecto
     fates[name.starts_with("__") ? Fate::kInternal : Fate::kHidden].push_back(name);
   SayFates(command, "topic", fates);
   SayFates(command, "group", FatesOfGroups(link, groups));
+  std::vector<std::string> shared;
+  for (const auto& [name, group] : groups) {
+    if (group.share) shared.push_back(name);
+  }
+  if (!shared.empty()) command.Say("warning", UncopiedShareGroups(shared));
   if (!hidden.ok())
     command.Say("warning", absl::StrCat("the source may have more topics and groups, which --source-config may not "
                                         "describe; finding them needs Describe on the cluster (",

@@ -151,7 +151,7 @@ class LinkPreflight {
     }
     found_.notes.push_back("groups, as far as these credentials may describe them: " + SomeNames(copied));
     if (!left.empty()) found_.warnings.push_back("--groups leaves out: " + SomeNames(left));
-    if (!shared.empty()) found_.warnings.push_back("Synod has no share groups: " + SomeNames(shared));
+    if (!shared.empty()) found_.warnings.push_back(UncopiedShareGroups(shared));
     return absl::OkStatus();
   }
 

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/kafka_groups.h"
+#include "broker/tools/cli/long_commands.h"
 #include "broker/tools/client/call.h"
 
 namespace synod::cli {
@@ -59,7 +62,7 @@ absl::StatusOr<CoordinatedGroups> GroupsOfCoordinator(kafka::KafkaConnection& co
   for (const auto& [name, group] : listed) {
     // Apache Kafka's DescribeGroups does not show the members of its newer protocols.
     found.groups[name].active = !group.state.empty() && group.state != "Empty" && group.state != "Dead";
-    found.groups[name].share = group.group_protocol == "share";
+    found.groups[name].share = group.group_protocol == kafka::kShareProtocol;
     if (!found.groups[name].share && selection.HasGroup(name)) selected.push_back(name);
   }
   if (selected.empty()) return found;
@@ -245,6 +248,11 @@ absl::StatusOr<ReadingGroups> GroupsReading(BrokerConnections& brokers, const br
   SYNOD_ASSIGN_OR_RETURN(ReadingGroups groups, AllGroups(brokers, selection, topics, stable));
   std::erase_if(groups, [](const auto& entry) { return entry.second.offsets.empty(); });
   return groups;
+}
+
+std::string UncopiedShareGroups(const std::vector<std::string>& names) {
+  return absl::StrCat("the progress and configs of share groups are not copied: ", SomeNames(names), ". ",
+                      kShareStartAdvice);
 }
 
 }  // namespace synod::cli

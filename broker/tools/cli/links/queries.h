@@ -58,5 +58,7 @@ absl::StatusOr<ReadingGroups> AllGroups(BrokerConnections& brokers, const broker
 // Those of them that have offsets.
 absl::StatusOr<ReadingGroups> GroupsReading(BrokerConnections& brokers, const broker::cluster::LinkSelection& selection,
                                             const std::vector<std::string>& topics, bool stable = false);
+// The warning about the source's share groups, with what to do.
+std::string UncopiedShareGroups(const std::vector<std::string>& names);
 
 }  // namespace synod::cli
