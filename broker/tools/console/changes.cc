@@ -174,6 +174,10 @@ absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& 
           absl::StrCat("partition ", Printable(partition.topic), "/", partition.partition, " does not exist"));
     }
   }
+  if (details->share) {
+    return SendToBroker(cluster, *metadata, details->coordinator,
+                        [group, offsets](auto& to) { return kafka::AlterShareOffsets(to, group, offsets); });
+  }
   const Query<kafka::PartitionErrors> commit = [group, offsets](auto& to) {
     return kafka::CommitOffsets(to, group, offsets);
   };

@@ -22,7 +22,7 @@ using kafka::SettingChanges;
 absl::Status CreateTopic(Cluster& cluster, const std::string& name, int32_t partitions, int16_t replication_factor,
                          const SettingChanges& settings);
 absl::Status AlterTopicSettings(Cluster& cluster, const std::string& name, const SettingChanges& settings);
-// The group must exist, and have no members.
+// The group must exist, and have no members. For a share group, `offsets` are the new start offsets.
 absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& group, const Offsets& offsets);
 absl::Status DeleteGroup(Cluster& cluster, Groups& groups, const std::string& group);
 absl::Status DeleteTopic(Cluster& cluster, const std::string& name);

@@ -78,13 +78,56 @@ absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const st
   return groups;
 }
 
+// The same for share groups, whose coordinator counts the lag.
+absl::StatusOr<GroupSummaryMap> SummarizeShares(KafkaConnection& coordinator, const std::vector<std::string>& names,
+                                                const std::string& only_topic, Time deadline) {
+  GroupSummaryMap groups;
+  for (size_t first = 0; first < names.size() && Now() < deadline; first += kGroupsPerRequest) {
+    const auto batch = std::span(names).subspan(first, std::min(kGroupsPerRequest, names.size() - first));
+    SYNOD_ASSIGN_OR_RETURN(auto described,
+                           kafka::DescribeShareGroups(coordinator, batch, kMaxResponseBytes, /*max_partitions=*/0));
+    SYNOD_ASSIGN_OR_RETURN(auto fetched, kafka::FetchShareOffsets(coordinator, batch, kMaxResponseBytes));
+    for (auto& [name, found] : fetched) {
+      if (found.error_code != 0 || described[name].error_code != 0) continue;
+      if (!only_topic.empty())
+        std::erase_if(found.partitions, [&](const auto& one) { return one.first.topic != only_topic; });
+      GroupSummary& group = groups[name];
+      group.members = described[name].members.size();
+      group.share = found.Totals();
+      group.lag = group.share->lag;
+      for (const auto& [partition, offset] : found.partitions) {
+        if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
+      }
+    }
+  }
+  return groups;
+}
+
+template <typename Results>
+absl::Status CheckAnswered(const Results& all, const std::string& name) {
+  if (all.contains(name) && all.at(name).error_code == 0) return absl::OkStatus();
+  return absl::AbortedError("it is loading the group, or no longer coordinates it");
+}
+
+absl::StatusOr<GroupDetails> DescribeOneShareGroup(KafkaConnection& coordinator, const std::string& name) {
+  SYNOD_ASSIGN_OR_RETURN(
+      auto described, kafka::DescribeShareGroups(coordinator, {&name, 1}, kMaxResponseBytes, kMaxAssignedPartitions));
+  SYNOD_ASSIGN_OR_RETURN(auto fetched, kafka::FetchShareOffsets(coordinator, {&name, 1}, kMaxResponseBytes));
+  SYNOD_RETURN_IF_ERROR(CheckAnswered(described, name));
+  SYNOD_RETURN_IF_ERROR(CheckAnswered(fetched, name));
+  GroupDetails details;
+  details.description = std::move(described[name]);
+  details.committed = fetched[name].Starts();
+  details.share = std::move(fetched[name]);
+  return details;
+}
+
 absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(auto described,
                          kafka::DescribeGroups(coordinator, {&name, 1}, kMaxResponseBytes, kMaxAssignedPartitions));
   SYNOD_ASSIGN_OR_RETURN(auto fetched, kafka::FetchCommitted(coordinator, {&name, 1}, kMaxResponseBytes));
-  const auto answered = [&name](const auto& all) { return all.contains(name) && all.at(name).error_code == 0; };
-  if (!answered(described) || !answered(fetched))
-    return absl::AbortedError("it is loading the group, or no longer coordinates it");
+  SYNOD_RETURN_IF_ERROR(CheckAnswered(described, name));
+  SYNOD_RETURN_IF_ERROR(CheckAnswered(fetched, name));
   GroupDetails details;
   details.description = std::move(described[name]);
   details.committed = std::move(fetched[name].offsets);
@@ -147,19 +190,20 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries(const std::string& only_top
   SYNOD_ASSIGN_OR_RETURN(const auto listing, List(*metadata, kCacheTime));
   GroupSummaries all;
   all.complete = listing->complete;
-  std::map<std::string, std::vector<std::string>> by_address;
+  std::map<std::string, std::vector<std::string>> by_address, shares_by_address;
   for (const auto& [id, states] : listing->by_coordinator) {
     const auto broker = metadata->brokers.find(id);
     for (const auto& [name, listed] : states) {
       all.groups[name].state = listed.state;
       all.groups[name].group_protocol = listed.group_protocol;
-      if (broker != metadata->brokers.end()) by_address[broker->second.address].push_back(name);
+      auto& names = listed.group_protocol == kafka::kShareProtocol ? shares_by_address : by_address;
+      if (broker != metadata->brokers.end()) names[broker->second.address].push_back(name);
     }
   }
-  if (by_address.empty()) return all;
+  if (by_address.empty() && shares_by_address.empty()) return all;
   std::vector<TopicPartition> partitions;
   for (const auto& [name, topic] : metadata->topics) {
-    if (!only_topic.empty() && name != only_topic) continue;
+    if (by_address.empty() || (!only_topic.empty() && name != only_topic)) continue;
     for (const auto& [id, partition] : topic.partitions) partitions.push_back({name, id});
   }
   const auto logs = std::make_shared<const LogBounds>(BoundsOf(*metadata, partitions));
@@ -170,6 +214,12 @@ absl::StatusOr<GroupSummaries> Groups::LoadSummaries(const std::string& only_top
         entry.first,
         [names = std::move(entry.second), metadata, logs, only_topic, deadline](KafkaConnection& coordinator) {
           return Summarize(coordinator, names, *metadata, *logs, only_topic, deadline);
+        }));
+  }
+  for (auto& entry : shares_by_address) {
+    asked.push_back(cluster_.connections().Submit<GroupSummaryMap>(
+        entry.first, [names = std::move(entry.second), only_topic, deadline](KafkaConnection& coordinator) {
+          return SummarizeShares(coordinator, names, only_topic, deadline);
         }));
   }
   size_t described = 0;
@@ -212,7 +262,10 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
   kafka::ListedGroup listed;
   SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name, &listed));
-  const Query<GroupDetails> query = [name](KafkaConnection& broker) { return DescribeOne(broker, name); };
+  const Query<GroupDetails> query = [name,
+                                     share = listed.group_protocol == kafka::kShareProtocol](KafkaConnection& broker) {
+    return share ? DescribeOneShareGroup(broker, name) : DescribeOne(broker, name);
+  };
   auto details = cluster_.connections().Submit(metadata->brokers.at(coordinator).address, query).Take();
   if (!details.ok()) {
     return absl::UnavailableError(absl::StrCat("broker ", coordinator, " did not describe the group (",
@@ -225,8 +278,12 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   std::set<TopicPartition> partitions;
   for (const auto& [partition, offset] : details->committed) partitions.insert(partition);
   AddAssigned(details->description, &partitions);
+  if (details->share) {
+    for (const auto& [partition, offset] : details->share->partitions) partitions.insert(partition);
+  }
   details->logs = BoundsOf(*metadata, {partitions.begin(), partitions.end()});
-  details->lag = TotalLag(*metadata, partitions, details->committed, details->logs);
+  details->lag = details->share ? details->share->Totals().lag
+                                : TotalLag(*metadata, partitions, details->committed, details->logs);
   AddSample(name, details->lag.total());
   return details;
 }

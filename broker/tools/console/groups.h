@@ -1,4 +1,4 @@
-// Consumer groups and their lag.
+// Consumer groups, share groups and their lag.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 
 #include "broker/model/group_lag.h"
 #include "broker/tools/client/groups.h"
+#include "broker/tools/client/share_groups.h"
 #include "broker/tools/console/cluster.h"
 
 namespace synod::console::topics {
@@ -21,6 +22,7 @@ struct GroupSummary {
   size_t members = 0;
   std::set<std::string> topics;
   broker::GroupLag lag;
+  std::optional<kafka::ShareTotals> share;
 };
 using GroupSummaryMap = std::map<std::string, GroupSummary>;
 struct GroupSummaries {
@@ -41,9 +43,10 @@ struct GroupDetails {
   GroupDescription description;
   std::string group_protocol;
   int32_t coordinator = -1;
-  Offsets committed;
+  Offsets committed;  // of a share group: its start offsets
   LogBounds logs;
   broker::GroupLag lag;
+  std::optional<kafka::ShareOffsets> share;
 };
 
 struct LagSample {

@@ -48,6 +48,11 @@ Json LagDetailsJson(const broker::GroupLag& lag) {
           {"unassigned_partitions", lag.unassigned}};
 }
 
+Json ShareTotalsJson(const kafka::ShareTotals& totals) {
+  return {
+      {"on_loan", OrNull(totals.on_loan)}, {"given_up", OrNull(totals.given_up)}, {"failed_partitions", totals.failed}};
+}
+
 // The first few, those without a leader first.
 Json UnhealthyPartitionsJson(const Metadata& metadata) {
   constexpr size_t kMaxListed = 100;
@@ -292,6 +297,7 @@ absl::StatusOr<Json> GroupsView(const Shared<GroupSummaries>& summaries) {
                     {"topics", group.topics},
                     {"lag", OrNull(group.lag.total())},
                     {"lag_details", LagDetailsJson(group.lag)}});
+    if (group.share) list.back()["share"] = ShareTotalsJson(*group.share);
   }
   return Json{{"groups", std::move(list)}, {"complete", all->complete}};
 }
@@ -300,11 +306,14 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(const auto group, groups.View(name));
   std::map<TopicPartition, const Member*> owners;
   for (const auto& [partition, offset] : group->committed) owners[partition] = nullptr;
+  if (group->share) {
+    for (const auto& [partition, offset] : group->share->partitions) owners[partition] = nullptr;
+  }
   Json members = Json::array(), offsets = Json::array(), history = Json::array();
   for (const Member& member : group->description.members) {
     Json assigned = Json::array();
     for (const TopicPartition& partition : member.partitions) {
-      owners[partition] = &member;
+      if (!group->share) owners[partition] = &member;
       assigned.push_back({{"topic", partition.topic}, {"partition", partition.partition}});
     }
     members.push_back({{"id", member.id},
@@ -322,19 +331,27 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
                        {"lag", lag ? Json(lag->unread) : Json()},
                        {"deleted_unread", lag ? Json(lag->deleted) : Json()},
                        {"member_id", owner == nullptr ? Json() : Json(owner->id)}});
+    if (!group->share) continue;
+    const kafka::ShareOffset& share = group->share->partitions.at(partition);
+    offsets.back().update({{"lag", OrNull(share.lag)},
+                           {"deleted_unread", OrNull(share.deleted)},
+                           {"on_loan", OrNull(share.on_loan)},
+                           {"given_up", OrNull(share.given_up)}});
   }
   for (const LagSample& sample : groups.History(name))
     history.push_back({{"time_ms", sample.time_ms}, {"lag", sample.lag}});
-  return Json{{"name", name},
-              {"state", group->description.state},
-              {"group_protocol", group->group_protocol},
-              {"assignor", group->description.assignor},
-              {"coordinator_id", NullIfNegative(group->coordinator)},
-              {"lag", OrNull(group->lag.total())},
-              {"lag_details", LagDetailsJson(group->lag)},
-              {"members", std::move(members)},
-              {"offsets", std::move(offsets)},
-              {"history", std::move(history)}};
+  Json json = {{"name", name},
+               {"state", group->description.state},
+               {"group_protocol", group->group_protocol},
+               {"assignor", group->description.assignor},
+               {"coordinator_id", NullIfNegative(group->coordinator)},
+               {"lag", OrNull(group->lag.total())},
+               {"lag_details", LagDetailsJson(group->lag)},
+               {"members", std::move(members)},
+               {"offsets", std::move(offsets)},
+               {"history", std::move(history)}};
+  if (group->share) json["share"] = ShareTotalsJson(group->share->Totals());
+  return json;
 }
 
 const char* ErrorCode(const absl::Status& status) { return HttpErrorOf(status).second; }

@@ -397,7 +397,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /groups:
     get:
-      summary: All consumer groups, by name
+      summary: All consumer groups and share groups, by name
       x-access: read
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
@@ -420,7 +420,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /group/offsets:
     post:
-      summary: Commit offsets for a group that has no members
+      summary: Commit offsets for a group that has no members, or set the start offsets of such a share group
       x-access: write
       parameters:
         - {$ref: "#/components/parameters/name"}
@@ -1071,6 +1071,15 @@ components:
         topics: {type: array, items: {type: string}}
         lag: {type: [integer, "null"], description: As in Group}
         lag_details: {$ref: "#/components/schemas/LagDetails"}
+        share: {$ref: "#/components/schemas/ShareTotals"}
+    ShareTotals:
+      type: object
+      description: Only for a share group
+      required: [on_loan, given_up, failed_partitions]
+      properties:
+        on_loan: {type: [integer, "null"], description: Records that members hold; they are part of the lag}
+        given_up: {type: [integer, "null"], description: Records that reached the delivery limit since the last reset}
+        failed_partitions: {type: integer, description: "Their stored progress cannot be read, so they need a reset; they also count as unknown_partitions"}
     LagDetails:
       type: object
       required: [known, deleted_unread, unknown_partitions, uncommitted_partitions, unassigned_partitions]
@@ -1078,7 +1087,7 @@ components:
         known: {type: integer, description: The lag in the partitions whose offsets are known}
         deleted_unread: {type: integer, description: Offsets after the commits that were deleted; they are not part of the lag}
         unknown_partitions: {type: integer, description: Their leaders did not tell their offsets}
-        uncommitted_partitions: {type: integer, description: "Assigned, but without a commit; their whole logs count"}
+        uncommitted_partitions: {type: integer, description: "Assigned, but without a commit; their whole logs count, except in a share group"}
         unassigned_partitions: {type: integer, description: "Of the group's topics, with neither a commit nor a member; they do not count"}
     Group:
       type: object
@@ -1086,11 +1095,12 @@ components:
       properties:
         name: {type: string}
         state: {type: string}
-        group_protocol: {type: string, description: "classic, or consumer for KIP-848"}
+        group_protocol: {type: string, description: "classic, consumer for KIP-848, or share"}
         assignor: {type: string}
         coordinator_id: {type: [integer, "null"]}
         lag: {type: [integer, "null"], description: "The sum over the partitions with a commit or a member; null if there is none, or one is unknown"}
         lag_details: {$ref: "#/components/schemas/LagDetails"}
+        share: {$ref: "#/components/schemas/ShareTotals"}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
         history: {type: array, items: {$ref: "#/components/schemas/LagSample"}}
@@ -1114,12 +1124,14 @@ components:
       properties:
         topic: {type: string}
         partition: {type: integer}
-        committed: {type: [integer, "null"]}
+        committed: {type: [integer, "null"], description: "Of a share group: its start offset, below which all records are finished"}
         start_offset: {type: [integer, "null"]}
         end_offset: {type: [integer, "null"]}
-        lag: {type: [integer, "null"], description: "Offsets that can still be read: from the commit, or from start_offset if that is later or there is no commit"}
-        deleted_unread: {type: [integer, "null"], description: Offsets between the commit and start_offset}
-        member_id: {type: [string, "null"]}
+        lag: {type: [integer, "null"], description: "Offsets that can still be read: from the commit, or from start_offset if that is later or there is no commit. Of a share group: the unfinished ones"}
+        deleted_unread: {type: [integer, "null"], description: "Offsets between the commit and start_offset. Of a share group: those deleted unfinished since the last reset"}
+        member_id: {type: [string, "null"], description: Null in a share group}
+        on_loan: {type: [integer, "null"], description: As in ShareTotals}
+        given_up: {type: [integer, "null"], description: As in ShareTotals}
     LagSample:
       type: object
       required: [time_ms, lag]

@@ -37,10 +37,12 @@ export function DeleteTopic({ name }: { name: string }): JSX.Element {
   );
 }
 
-export function DeleteGroup({ name }: { name: string }): JSX.Element {
+export function DeleteGroup({ name, share }: { name: string; share: boolean }): JSX.Element {
   return (
     <Deletion title="Delete group" kind="Group" name={name} apply={() => send("delete", "/group", { name }).then(() => { navigate(href("groups")); })}
-      warning="Its committed offsets are deleted, so its consumers start again where auto.offset.reset says." />
+      warning={share
+        ? "Its progress is deleted, so its workers start again where share.auto.offset.reset says."
+        : "Its committed offsets are deleted, so its consumers start again where auto.offset.reset says."} />
   );
 }
 

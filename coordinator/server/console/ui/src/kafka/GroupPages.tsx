@@ -1,4 +1,4 @@
-// The list of consumer groups, and one group.
+// The list of consumer groups and share groups, and one group.
 import type { JSX } from "preact";
 
 import { Chart } from "../components/Chart";
@@ -23,19 +23,25 @@ function totalLag(lag: number | null, details: Schemas["LagDetails"]): string {
 }
 
 /** What the total does not say. */
-function lagNotes(details: Schemas["LagDetails"]): string[] {
+function lagNotes(details: Schemas["LagDetails"], share: Schemas["ShareTotals"] | undefined): string[] {
+  const failed = share?.failed_partitions ?? 0;
   const notes: [number, string, string][] = [
-    [details.deleted_unread, "record", "deleted before the group read that far"],
-    [details.unknown_partitions, "partition", "with an unknown lag, because no leader told the offsets"],
-    [details.uncommitted_partitions, "partition", "without a commit, where the lag is the whole log"],
+    [share?.given_up ?? 0, "record", "given up at the delivery limit; the leaders' logs have the offsets"],
+    [details.deleted_unread, "record", share ? "deleted before the group had finished" : "deleted before the group read that far"],
+    [failed, "partition", "not delivered, because the stored progress cannot be read; reset the offsets there"],
+    [details.unknown_partitions - failed, "partition", "with an unknown lag, because no leader told the offsets"],
+    [details.uncommitted_partitions, "partition",
+      share ? "without a start offset, which share.auto.offset.reset will choose" : "without a commit, where the lag is the whole log"],
     [details.unassigned_partitions, "partition", "with neither a commit nor a member, where the lag is not counted"],
   ];
   return notes.filter(([count]) => count > 0).map(([count, noun, rest]) => `${format.plural(count, noun)} ${rest}.`);
 }
 
-function SummaryLag({ lag, lag_details }: Schemas["GroupSummary"]): JSX.Element {
+function SummaryLag({ lag, lag_details, share }: Schemas["GroupSummary"]): JSX.Element {
+  const givenUp = share?.given_up ?? 0;
   return (
-    <span title={lagNotes(lag_details).join(" ")}>
+    <span title={lagNotes(lag_details, share).join(" ")}>
+      {givenUp > 0 && <><Badge tone="warning">{format.count(givenUp)} given up</Badge>{" "}</>}
       {lag_details.deleted_unread > 0 && <><Badge tone="warning">{format.count(lag_details.deleted_unread)} deleted unread</Badge>{" "}</>}
       {lag_details.unassigned_partitions > 0 && <><Badge tone="neutral">some partitions</Badge>{" "}</>}
       {totalLag(lag, lag_details)}
@@ -98,6 +104,12 @@ const OFFSET_COLUMNS: Column<Schemas["GroupOffset"]>[] = [
   { title: "Deleted unread", numeric: true, optional: true, value: (row) => row.deleted_unread },
 ];
 
+const SHARE_COLUMNS: Column<Schemas["GroupOffset"]>[] = [
+  ...OFFSET_COLUMNS.filter(({ title }) => title !== "Member").map((column) => column.title === "Committed" ? { ...column, title: "Start offset" } : column),
+  { title: "On loan", numeric: true, optional: true, value: (row) => row.on_loan },
+  { title: "Given up", numeric: true, optional: true, value: (row) => row.given_up },
+];
+
 export function GroupPage(): JSX.Element {
   const { name = "" } = useRoute().query;
   const polled = usePoll("/group", { name }, 2000);
@@ -106,10 +118,10 @@ export function GroupPage(): JSX.Element {
       <PageHeader title={`Group ${name}`} heading={<><a href={href("groups")}>Groups</a> / <Text value={name} /></>}>
         {polled.data && <State state={polled.data.state} />}
         {polled.data && <ResetOffsets group={polled.data} onDone={polled.refresh} />}
-        {polled.data && <DeleteGroup name={name} />}
+        {polled.data && <DeleteGroup name={name} share={polled.data.share !== undefined} />}
       </PageHeader>
       <Loaded of={polled}>
-        {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets }) => (
+        {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets, share }) => (
           <>
             <Stats items={[
               ["Lag in records", totalLag(lag, lag_details)],
@@ -123,8 +135,8 @@ export function GroupPage(): JSX.Element {
                 series={[{ label: "Lag", color: 1, values: history.map((sample) => sample.lag) }]} />
             </Card>
             <Card title="Offsets">
-              {lagNotes(lag_details).map((note) => <p key={note} class="stale-note">{note}</p>)}
-              <Table main label="Offsets" columns={OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
+              {lagNotes(lag_details, share).map((note) => <p key={note} class="stale-note">{note}</p>)}
+              <Table main label="Offsets" columns={share ? SHARE_COLUMNS : OFFSET_COLUMNS} rows={offsets} rowKey={({ topic, partition }) => [topic, partition].join()}
                 empty="The group has committed no offsets." />
             </Card>
             <Card title="Members">

@@ -85,6 +85,7 @@ export function ResetOffsets({ group: { name, offsets }, onDone }: { group: Sche
       summary: (
         <>
           <p>Group <code><Text value={name} /></code> will skip {total(1)} and read {total(-1)} again.</p>
+          {group.share && <p>Every record from the new start offsets on is delivered, even if it was finished or given up.</p>}
           {group.members.length > 0 && <Notice tone="warning">The group has {format.plural(group.members.length, "member")}. The brokers refuse a reset until all have stopped.</Notice>}
           <div class="tall"><Table label="Preview" columns={MOVE_COLUMNS} rows={moves} rowKey={({ topic, partition }) => [topic, partition].join()} empty="" /></div>
         </>
