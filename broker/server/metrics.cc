@@ -1,6 +1,7 @@
 #include "broker/server/metrics.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "broker/model/group_lag.h"
@@ -215,6 +216,44 @@ void Groups(const node::Figures& f, PrometheusText* out) {
   add_lag(&PartitionLag::deleted);
 }
 
+void ShareGroupMetrics(const node::Figures& f, PrometheusText* out) {
+  const node::ShareCounts& counts = f.shares;
+  out->Gauge("synod_broker_share_sessions", "Open sessions of share groups' members").Add(counts.sessions);
+  out->Gauge("synod_broker_share_stalled_partitions",
+             "Partitions that deliver nothing to a share group, because their log or progress cannot be read or stored")
+      .Add(counts.stalled);
+  out->Counter("synod_broker_share_refusals_total", "Share sessions, or partitions of them, refused at a limit")
+      .Add(counts.refusals);
+  out->Counter("synod_broker_share_deliveries_total", "Records delivered to share groups, including repeats")
+      .Add(counts.delivered);
+  out->Counter("synod_broker_share_given_up_total", "Records that reached a share group's delivery limit")
+      .Add(counts.given_up);
+  out->Counter("synod_broker_share_writes_total", "Writes of a share group's progress in a partition to the ensemble")
+      .Add(counts.writes);
+  out->Counter("synod_broker_share_failed_writes_total", "Writes of a share group's progress that failed")
+      .Add(counts.failed_writes);
+  // A partition in which the group has no start offset, or whose progress could not be read, has no series.
+  const auto each = [&](auto field) {
+    for (const SharePosition& position : f.share_positions) {
+      const std::optional<int64_t> value = position.*field;
+      if (position.start_offset < 0 || !value) continue;
+      Labels labels = Of(position.partition);
+      labels.insert(labels.begin(), {"group", position.group});
+      out->Add(*value, labels);
+    }
+  };
+  out->Gauge("synod_share_group_start_offset", "Offset below which a share group has finished all records");
+  each(&SharePosition::start_offset);
+  out->Gauge("synod_share_group_lag", "Records that a share group has not finished; absent if unknown");
+  each(&SharePosition::lag);
+  out->Gauge("synod_share_group_on_loan", "Records that the members of a share group hold");
+  each(&SharePosition::on_loan);
+  out->Gauge("synod_share_group_given_up", "Records that reached the delivery limit since the group's last reset");
+  each(&SharePosition::given_up);
+  out->Gauge("synod_share_group_deleted_unread", "Records that were deleted unfinished since the group's last reset");
+  each(&SharePosition::deleted);
+}
+
 void Transactions(const node::TransactionCounts& counts, PrometheusText* out) {
   out->Gauge("synod_broker_transactional_ids", "Transactional IDs that this broker coordinates").Add(counts.ids);
   out->Counter("synod_broker_transactional_ids_evicted_total",
@@ -286,6 +325,7 @@ std::string MetricsText(const node::Figures& figures, const process::ProcessUse&
   LogDirMetrics(figures, &out);
   Partitions(figures, &out);
   Groups(figures, &out);
+  ShareGroupMetrics(figures, &out);
   Transactions(figures.transactions, &out);
   Quotas(figures, &out);
   LinkMetrics(figures.links, &out);

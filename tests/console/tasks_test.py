@@ -1,4 +1,5 @@
 """An operator's daily tasks on three brokers, with `synod` and in the console, and the results that must not pass for success."""
+import contextlib
 import json
 import sys
 import types
@@ -7,6 +8,8 @@ from pathlib import Path
 from tests.console.topics_test import SECONDS, create, until
 from tests.harness.browser import Browser, Keys, checked
 from tests.harness.console_api import TOKEN, WRITE, Api, alone, check, equal, eventually, main
+from tests.harness.kafka_wire import Connection, errors
+from tests.harness.servers import page
 from tests.harness.transactional import Producer
 
 BROKERS = {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "super.users": "User:ANONYMOUS",
@@ -204,6 +207,112 @@ def the_console_changes_topics_groups_and_brokers(state):
     state.admin.fails(400, "BadArguments", "POST", "/broker/settings", json.dumps({"log.retention.mss": None}))
 
 
+def described(state, group):
+    return json.loads(state.synod("--json", "group", "describe", group).stdout)
+
+
+@contextlib.contextmanager
+def share_worker(state, group, topic):
+    """A member for partition 0. It yields a function that acknowledges ranges (first, last, type), and fetches."""
+    def connect(broker):
+        return Connection(int(state.brokers[broker - 1].address.split(":")[1]))
+
+    with connect(described(state, group)["coordinator"]) as coordinator, connect(partitions(state, topic)[0]["leader"]) as leader:
+        member, epochs = {"group_id": group, "member_id": "worker-1"}, iter(range(100))
+        joined = coordinator.ask("ShareGroupHeartbeat", **member, subscribed_topic_names=[topic])
+        topic_id = joined["assignment"]["topic_partitions"][0]["topic_id"]
+
+        def fetch(*ranges, wait_ms=10_000):
+            batches = [{"first_offset": first, "last_offset": last, "acknowledge_types": [kind]} for first, last, kind in ranges]
+            equal(errors(leader.ask("ShareFetch", **member, share_session_epoch=next(epochs), max_wait_ms=wait_ms, max_records=100, topics=[
+                {"topic_id": topic_id, "partitions": [{"partition_index": 0, "acknowledgement_batches": batches}]}])), set())
+        yield fetch
+        equal(errors(leader.ask("ShareAcknowledge", **member, share_session_epoch=-1)), set())
+        equal(errors(coordinator.ask("ShareGroupHeartbeat", **member, member_epoch=-1)), set())
+
+
+def a_group_has_configs_before_it_exists(state):
+    def config():
+        lines = map(json.loads, state.synod("--json", "group", "config", "tuned").stdout.splitlines())
+        return next((line["value"], line["source"]) for line in lines if line["name"] == "share.record.lock.duration.ms")
+
+    state.synod("group", "config", "tuned", "-c", "share.record.lock.duration.ms=45s")
+    eventually(lambda: config() == ("45000", "this group"), "the config applies", SECONDS)
+    has(state.synod("group", "config", "tuned", "-c", "share.auto.offset.reset=first", code=1).stderr, "must be latest, earliest")
+    has(state.synod("group", "config", "tuned", "--remove-config", "share.lock.ms", code=1).stderr, "no such config")
+    state.synod("group", "config", "tuned", "--remove-config", "share.record.lock.duration.ms")
+    eventually(lambda: config() == ("30000", "default"), "the default applies", SECONDS)
+
+
+@checked
+def a_share_group_has_the_same_numbers_everywhere(state):
+    accept, release, browser = 1, 2, state.browser
+    reset = "group", "reset-offsets", "jobs", "--execute"
+
+    def numbers(row):
+        return [row[name] for name in ("committed", "end_offset", "lag", "on_loan", "given_up", "deleted_unread")]
+
+    def see_numbers(*wanted):
+        eventually(lambda: numbers(described(state, "jobs")["partitions"][0]) == list(wanted), f"synod shows {wanted}", SECONDS)
+        until(state, "/group", lambda body: numbers(body["offsets"][0]) == list(wanted), name="jobs")
+        coordinator = state.brokers[described(state, "jobs")["coordinator"] - 1]
+        metrics = page("127.0.0.1", coordinator.admin_port, "/metrics")
+        for name, value in zip(("start_offset", "lag", "on_loan", "given_up", "deleted_unread"), wanted[:1] + wanted[2:], strict=True):
+            has(metrics, f'synod_share_group_{name}{{group="jobs",topic="work",partition="0"}} {value}\n')
+
+    create(state, "work", 2, 3)
+    state.synod("produce", "work", "-p", 0, *"abc")
+    state.synod("group", "reset-offsets", "plain", "--topic", "work", "--to-latest", "--execute")
+    has(state.synod("group", "reset-offsets", "plain", "--share", "--to-earliest", code=1).stderr, "not a share group")
+    has(state.synod("group", "delete", "plain", "--topic", "work", code=1).stderr, "not a share group")
+    state.synod("group", "config", "jobs", "-c", "share.delivery.count.limit=2", "-c", "share.record.lock.duration.ms=1m",
+                "-c", "share.session.timeout.ms=1m")
+    has(state.synod(*reset, "--share", "--topic", "work:0", "--to-earliest").stderr, "is a new group")
+    with share_worker(state, "jobs", "work") as fetch:
+        fetch()
+        fetch((0, 1, accept), (2, 2, release))
+        state.synod("produce", "work", "-p", 0, *"defghij")
+        fetch((2, 2, release))
+        fetch((9, 9, accept), wait_ms=0)
+        see_numbers(3, 10, 6, 6, 1, 0)
+        said = state.synod("group", "describe", "jobs").stdout
+        equal([line.split()[2:] for line in said.splitlines()[:2]],
+              [["START", "END", "LAG", "ON-LOAN", "GIVEN-UP", "DELETED"], ["3", "10", "6", "6", "1", "0"]])
+        for part in "worker-1", "1 record was given up", "1 partition has no start offset", "share group, 6 records behind":
+            has(said, part)
+        check(["jobs", "Stable", "share", "share"] in map(str.split, state.synod("group", "list").stdout.splitlines()), "jobs is listed")
+        has(state.synod("health").stdout, "Records of share group jobs were given up")
+        until(state, "/topic/consumers", lambda body: [(row["members"], row["lag"], row.get("share")) for row in body["groups"]] == [
+            (1, 6, {"on_loan": 6, "given_up": 1, "failed_partitions": 0}), (0, 7, None)], name="work")
+        for words in (*reset, "--to-latest"), ("group", "delete", "jobs"), ("group", "delete", "jobs", "--topic", "work"):
+            has(state.synod(*words, code=1).stderr, "members")
+        offsets = json.dumps([{"topic": "work", "partition": 0, "offset": 0}])
+        state.admin.fails(409, "Conflict", "POST", "/group/offsets", offsets, name="jobs")
+    state.synod("topic", "delete-records", "work:0", "--before", 5, "--execute")
+    see_numbers(3, 10, 4, 0, 1, 2)
+
+    browser.open(state.server, "/ui/group", name="jobs")
+    browser.wait(lambda: browser.rows("Offsets")[:1] == [["work", "0", "3", "10", "4", "2", "0", "1"]], "the numbers")
+    change(browser, "Reset offsets", "Reset offsets", "even if it was finished")
+    see_numbers(5, 10, 5, 0, 0, 0)
+    check("share group" not in state.synod("health").stdout, "health still names the group")
+
+    # A damaged znode stops its partition until a reset.
+    path = "/synod/shares/jobs/topics"
+    for _ in "topic id", "incarnation":
+        path += "/" + state.synod("ls", path).stdout.strip()
+    state.synod("set", path + "/0", "damaged")
+    has(state.synod("health", code=1).stdout, "progress of share group jobs cannot be read")
+    has(state.synod("group", "describe", "jobs").stdout, "1 partition is not delivered")
+    state.synod(*reset, "--to-offset", 8)
+    see_numbers(8, 10, 2, 0, 0, 0)
+
+    state.synod("group", "delete", "jobs", "--topic", "work")
+    equal(described(state, "jobs")["partitions"], [])
+    change(browser, "Delete group", "Delete group", "share.auto.offset.reset", Type="jobs")
+    has(state.synod("group", "describe", "jobs", code=1).stderr, "does not exist")
+
+
 @checked
 def an_open_transaction_is_named_and_aborted(state):
     create(state, "held", 1, 3)
@@ -268,5 +377,6 @@ if __name__ == "__main__":
         *alone(setup, one_replica_is_named_and_raised),
         (with_browser, [records_are_deleted_only_on_request, settings_have_units_and_names_are_checked, produce_says_why_and_takes_a_file,
                         a_password_is_not_taken_for_a_hash, an_aborted_tail_is_no_lag, the_console_changes_topics_groups_and_brokers,
+                        a_group_has_configs_before_it_exists, a_share_group_has_the_same_numbers_everywhere,
                         an_open_transaction_is_named_and_aborted]),
         *alone(with_browser, leaders_are_elected)))

@@ -89,6 +89,11 @@ CASES = [
     ("TransactionsBlocked", "broker", {"synod_broker_transactions_blocked/1": 1}),
     ("", "broker", {"synod_broker_groups_stored_bytes": 900}),  # no budget
     ("GroupBudgetNear", "broker", {"synod_broker_groups_stored_bytes/2": 900, "synod_broker_groups_budget_bytes": 1000}),
+    ("SharePartitionsStalled", "broker", {"synod_broker_share_stalled_partitions/2": 1}),
+    ("ShareRecordsGivenUp", "broker", {"synod_share_group_given_up/1": "2x80 3x9"}),
+    ("ShareRecordsGivenUp", "broker", {"synod_share_group_given_up": None, "synod_share_group_given_up/1": "_x80 3x9"}),  # a new group
+    ("", "broker", {"synod_share_group_given_up/1": "0x9 3x50 stale", "synod_share_group_given_up/2": "_x62 3x28"}),  # old, and it moved
+    ("ShareRecordsDeleted", "broker", {"synod_share_group_deleted_unread/1": "0+9x90"}),
     ("LogDirectoryOffline", "broker", {"synod_broker_log_dir_offline/1": 1}),
     ("LogDirectorySlow", "broker", {"synod_broker_log_dir_slow/1": "0x80 1 0 1 0 1 0 1 0 1 0"}),
     ("", "broker", {"synod_broker_log_dir_slow/1": "0x87 1 0 0", "synod_broker_maintenance/2": "0x80 1x9"}),  # both are brief
@@ -190,6 +195,9 @@ def prometheus_answers_every_query_from_a_running_cluster(site):
         site.synod("topic", "create", "orders", "--replication-factor", 2)
         site.synod("produce", "orders", "first")
         site.synod("consume", "orders", "--group", "billing", "--count", 1)
+        eventually(lambda: "share.groups" in json.loads(site.synod("get", "/synod/features").stdout)["enabled"], "share groups are enabled",
+                   DEADLINE_SECONDS)
+        site.synod("group", "reset-offsets", "jobs", "--share", "--topic", "orders", "--to-earliest", "--execute")
         # It has no file, which is a fault.
         link = {"version": 1, "source_cluster": "", "topics": "", "groups": "", "replication_factor": 0, "throttle": 0}
         site.synod("create", "-p", "/synod/links/other", json.dumps(link))

@@ -322,6 +322,32 @@ groups:
         annotations:
           summary: "The groups of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their budget; past it, new groups are refused"
           runbook_url: file:///usr/share/doc/synod/groups.md#the-budget
+      - alert: SynodSharePartitionsStalled
+        expr: synod_broker_share_stalled_partitions{job="synod-broker"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.instance }} delivers nothing from {{ $value }} partitions of share groups"
+          runbook_url: file:///usr/share/doc/synod/monitoring.md#share-groups
+      # These counts are stored with the group and move with its coordinator, so they are compared across brokers.
+      - alert: SynodShareRecordsGivenUp
+        expr: >-
+          count by (synod_cluster, group, topic) (max by (synod_cluster, group, topic, partition) (synod_share_group_given_up{job="synod-broker"}) > 0
+          unless max by (synod_cluster, group, topic, partition) (synod_share_group_given_up{job="synod-broker"})
+          == max by (synod_cluster, group, topic, partition) (max_over_time(synod_share_group_given_up{job="synod-broker"}[1h] offset 1h)))
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has given up records of {{ $labels.topic }} within the last hour"
+          runbook_url: file:///usr/share/doc/synod/monitoring.md#share-groups
+      - alert: SynodShareRecordsDeleted
+        expr: >-
+          count by (synod_cluster, group, topic) (max by (synod_cluster, group, topic, partition) (synod_share_group_deleted_unread{job="synod-broker"}) > 0
+          unless max by (synod_cluster, group, topic, partition) (synod_share_group_deleted_unread{job="synod-broker"})
+          == max by (synod_cluster, group, topic, partition) (max_over_time(synod_share_group_deleted_unread{job="synod-broker"}[1h] offset 1h)))
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted within the last hour before share group {{ $labels.group }} had finished them"
+          runbook_url: file:///usr/share/doc/synod/monitoring.md#share-groups
       - alert: SynodTransactionsBlocked
         expr: max by (synod_cluster) (synod_broker_transactions_blocked{job="synod-broker"}) == 1
         for: 2m
