@@ -12,6 +12,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_znodes.h"
 #include "broker/cluster/recovery_codec.h"
+#include "broker/cluster/share_znodes.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/consumer/embedded.h"
@@ -200,7 +201,7 @@ void CheckImage(std::string_view bytes) {
   SYNOD_CHECK(image.tombstones().empty() && image.client_configs().empty() && image.deletions().empty());
 }
 
-constexpr std::array<Check, 26> kZnodes = {
+constexpr std::array<Check, 29> kZnodes = {
     CheckZnode<cluster::DecodeClusterId, cluster::EncodeClusterId>,
     CheckBroker,
     CheckZnode<cluster::DecodeTopic, cluster::EncodeTopic>,
@@ -227,6 +228,9 @@ constexpr std::array<Check, 26> kZnodes = {
     CheckZnode<cluster::DecodeRecoveryStatus, cluster::EncodeRecoveryStatus>,
     CheckEmbedded,
     CheckImage,
+    CheckZnode<cluster::DecodeShareGroupState, cluster::EncodeShareGroupState>,
+    CheckZnode<cluster::DecodeShareTopic, cluster::EncodeShareTopic>,
+    CheckZnode<cluster::DecodeShareProgress, cluster::EncodeShareProgress>,
 };
 
 }  // namespace
@@ -273,7 +277,10 @@ std::vector<Seed> ZnodeSeeds() {
        {"recovery_report", cluster::EncodeRecoveryReport({7, 9, 2, {{0, {entry, broker::LeaderEpoch(2), 10, true}}}})},
        {"recovery_status", cluster::EncodeRecoveryStatus({1, {{{BrokerId(1), "absent"}, {0, 1}}}, {BrokerId(2)}})},
        {"subscription", group::EncodeSubscription({"t", "u"})},
-       {"changes", ExampleChanges()}});
+       {"changes", ExampleChanges()},
+       {"share_group", cluster::EncodeShareGroupState({3, 1, "User:a"})},
+       {"share_topic", cluster::EncodeShareTopic({"t", 7, 3, 2})},
+       {"share_progress", cluster::EncodeShareProgress({broker::LeaderEpoch(3), 10, {{2, 1}, {5, -1}}, 2, 1, 4})}});
 }
 
 }  // namespace synod::fuzz
