@@ -25,6 +25,7 @@ PROBES = {
     "KafkaProbe": ("security", kafka_class_path),
     "MakeStores": ("security", None),
     "SaslProbe": ("security", curator_class_path),
+    "ShareWorkers": ("interop/kafka", lambda: kafka_class_path(KAFKA_VERSIONS[-1])),
     "UsersProbe": ("security", kafka_class_path),
 }
 

@@ -34,6 +34,8 @@ synod_interop_test(kafka_cli 20 kafka/cli_test.py PROGRAMS synod-broker ${one_lo
 foreach(test faults groups ensemble transactions consumer_protocol)
   synod_interop_test(kafka_${test} 40 kafka/${test}_test.py $<TARGET_FILE:kafka_driver> PROGRAMS kafka_driver synod-broker)
 endforeach()
+synod_interop_test(kafka_share_groups 40 kafka/share_groups_test.py PROGRAMS synod-broker
+  INPUTS broker/protocol/messages.txt docs/share_groups.md)
 if(SYNOD_LTO)  # only in `--long`: they wait for real session timeouts, or start many JVMs
   synod_interop_test(kafka_tools 60 kafka/tools_test.py PROGRAMS synod-broker INPUTS broker/protocol/messages.txt)
   synod_interop_test(kafka_flink 150 kafka/flink_test.py PROGRAMS synod-broker)

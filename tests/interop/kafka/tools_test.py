@@ -90,6 +90,29 @@ def test_a_plan_may_keep_the_offsets_topic_but_not_move_it(cluster):
     assert "read-only view" in run(cluster, REASSIGN, f"--execute --reassignment-json-file {file}", succeeds=False)
 
 
+def test_a_share_group_is_read_described_reset_and_deleted(cluster):
+    def groups(arguments):
+        return run(cluster, "consumer.group.ShareGroupCommand", arguments)
+
+    def read():
+        return run(cluster, "consumer.ConsoleShareConsumer", "--topic t --group s --max-messages 1").splitlines()[0]
+
+    def start_and_lag():
+        header, row = (line.split() for line in groups("--describe --group s").splitlines() if "GROUP" in line or line.startswith("s "))
+        return [row[header.index(column)] for column in ("START-OFFSET", "LAG")]
+    run(cluster, "ConfigCommand", "--alter --group s --add-config share.auto.offset.reset=earliest")
+    assert read() == "secret"
+    assert start_and_lag() == ["1", "0"]
+    assert groups("--list").split() == ["s"]
+    assert "Empty" in groups("--describe --group s --state")
+    groups("--reset-offsets --group s --topic t --to-earliest --execute")
+    assert start_and_lag() == ["0", "1"]
+    assert read() == "secret"
+    assert "Successful" in groups("--delete-offsets --group s --topic t")
+    assert "successful" in groups("--delete --group s")
+    assert groups("--list").split() == []
+
+
 def test_replicas_are_verified(cluster):
     output = Path(cluster.path, "verification")
     words = [*command("ReplicaVerificationTool"), "--broker-list", cluster.broker(1).address, "--report-interval-ms", "100"]
