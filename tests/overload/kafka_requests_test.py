@@ -303,7 +303,7 @@ def every_request_is_answered_or_refused(site):
     cluster = Cluster(site).fill()
     # What removes things comes last, so that the others find them.
     apis = sorted(APIS.values(), key=lambda api: ("Delete" in api.name or "Leave" in api.name, api.name == "DeleteTopics"))
-    with Costs(cluster.broker, lambda: cluster.connection.ask("ApiVersions", 0)) as costs:
+    with Connection(cluster.broker.port) as bystander, Costs(cluster.broker, lambda: bystander.ask("ApiVersions", 0)) as costs:
         for api in apis:
             for path in paths(api.messages["Request"]):
                 for version in versions(path[-1]):
