@@ -105,8 +105,8 @@ void MemoryEnsemble::Restore(MemoryTree tree) {
 }
 
 static bool IsOutsideImage(const ZnodeChange& change) {
-  return change.path.starts_with(broker::cluster::kGroupsPath) ||
-         change.path.starts_with(broker::cluster::kTransactionsPath);
+  return std::ranges::any_of(broker::cluster::kUnwatchedPaths,
+                             [&](std::string_view path) { return change.path.starts_with(path); });
 }
 
 void MemoryEnsemble::Announce(MemoryTree::Changes changes) {

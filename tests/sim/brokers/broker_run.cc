@@ -1,6 +1,7 @@
 #include "tests/sim/brokers/broker_run.h"
 
 #include <algorithm>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -20,6 +21,7 @@
 #include "tests/sim/brokers/memory_below.h"
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/run_parts.h"
+#include "tests/sim/brokers/shares/workload.h"
 #include "tests/sim/brokers/tenant.h"
 #include "tests/sim/brokers/topic_removals.h"
 #include "tests/sim/brokers/transactions/topics.h"
@@ -92,6 +94,7 @@ class Cluster {
     common.deleted_topic_retention = absl::Seconds(2) * (options.seed % 3);
     // On both kinds of ensemble, and without restores, which take acknowledged ACLs back.
     common.authorizer = options.seed % 16 == 6 || options.seed % 16 == 7;
+    common.share_groups = SimulatedShareOptions(options.seed);
     common.super_users = {broker::access::kAnonymous};
     if (common.authorizer) tenant_ = std::make_unique<Tenant>(&world_, &network_, NextClient(), brokers);
     for (int id = 1; id <= brokers; ++id)
@@ -136,10 +139,12 @@ class Cluster {
                                                                     std::bind_front(&RunLoop::Say, &loop_),
                                                                     std::bind_front(&Cluster::AwaitSecondSite, this)});
     }
+    if (!linked && !hide_restores && HasShareGroups(options.seed)) AddShareGroups(common.share_groups);
     if (restores_ == nullptr) return;
     restores_->Observe([this](const auto& nodes) {
       transactions_->OnRestore(nodes);
       group_checker_.OnRestore();
+      for (ShareWorkload& group : shares_) group.OnRestore(nodes);
     });
   }
 
@@ -155,6 +160,8 @@ class Cluster {
       return judge_.topics_born() < (trimmed_ == nullptr ? 5u : 6u) ? "a topic is missing" : judge_.Unsettled();
     });
     if (second_site_ != nullptr && loop_.ok()) second_site_->Start();
+    for (ShareWorkload& group : shares_) group.Start();
+    if (!shares_.empty()) shares_[random_.Below(shares_.size())].ResetLater();
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
     admin_->Start();
@@ -189,6 +196,17 @@ class Cluster {
     options.topic_may_go = partition.topic == "gone";
     producers_.push_back(std::make_unique<SimProducer>(&world_, &network_, NextClient(),
                                                        static_cast<int>(brokers_.size()), &truth_, std::move(options)));
+  }
+
+  void AddShareGroups(const broker::ShareGroupOptions& options) {
+    // The random parts select the slots.
+    ShareGroupPlan jobs{absl::StrCat("jobs-", random_.Below(100)), {"beta", "table", kTrimmedTopic, "gone"}};
+    // A restore can bring that topic back after its logs were erased.
+    if (restores_ != nullptr) jobs.may_be_truncated = [](const TopicPartition& name) { return name.topic == "gone"; };
+    shares_.emplace_back(parts_, NextClient(), jobs, options);
+    const ShareGroupPlan audit{
+        absl::StrCat("audit-", random_.Below(100)), {kLedgerTopic, kBalancesTopic}, transactions_->truth()};
+    shares_.emplace_back(parts_, NextClient(), audit, options);
   }
 
   // ---- driving ----
@@ -257,6 +275,7 @@ class Cluster {
       loop_.StepUntil(kSettlePhase, quiet);
     }
     if (loop_.ok()) judge_.JudgeLogs();
+    for (ShareWorkload& group : shares_) group.Finish();
     if (restores_ != nullptr) loop_.Fail(restores_->WrongRollbackReports());
     if (loop_.ok()) transactions_->Finish();
     groups_->Stop();
@@ -287,6 +306,7 @@ class Cluster {
     if (trimmed_ != nullptr) trimmed_->Stop();
     transactions_->Calm();
     groups_->Calm();
+    for (ShareWorkload& group : shares_) group.Calm();
     if (tenant_ != nullptr) tenant_->Stop();
     for (const auto& producer : producers_) producer->Drain();
   }
@@ -322,6 +342,9 @@ class Cluster {
       return "a replica of a topic that was deleted in order is in quarantine (B9)";
     if (std::string why = transactions_->WhyNotQuiet(); !why.empty()) return why;
     if (std::string why = groups_->WhyNotQuiet(); !why.empty()) return why;
+    for (const ShareWorkload& group : shares_) {
+      if (std::string why = group.WhyNotQuiet(); !why.empty()) return why;
+    }
     const std::map<TopicPartition, int64_t> ends = judge_.Ends();
     size_t read = 0;
     for (const auto& member : members_) {
@@ -400,6 +423,7 @@ class Cluster {
   std::unique_ptr<TransactionWorkload> transactions_;
   GroupChecker group_checker_{absl::StrCat("mixed-", random_.Below(100)), below_.get(), &truth_, &counts_};
   std::unique_ptr<GroupWorkload> groups_;
+  std::deque<ShareWorkload> shares_;
   std::unique_ptr<TrimmedTopic> trimmed_;  // null with a link
   std::unique_ptr<ClusterOutage> outage_;  // null unless a minority is lost
   std::unique_ptr<SecondSite> second_site_;

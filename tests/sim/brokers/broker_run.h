@@ -6,8 +6,8 @@
 //   truncation_checker.h.
 // - At every transaction of the ensemble, and once the faults have ended: cluster_judge.h.
 // - At every response: a record that a consumer has read never changes (record_truth.h).
-// - Throughout: groups/checker.h, transactions/workload.h, trimmed_topic.h and loss_checker.h. No log directory goes
-//   offline without an injected fault.
+// - Throughout: groups/checker.h, shares/checker.h, transactions/workload.h, trimmed_topic.h and loss_checker.h. No log
+//   directory goes offline without an injected fault.
 // - Within a simulated minute after the faults end: the group has consumed everything, every directory is online, every
 //   move has ended, and each replica is in exactly one directory.
 //

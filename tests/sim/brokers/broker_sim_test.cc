@@ -98,7 +98,18 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
                                  "deletions of records answered", "logs shortened by retention"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
+  for (const std::string must :
+       {"shared records delivered", "shared records delivered again", "shared records given up",
+        "acknowledgements confirmed", "acknowledgements refused", "record locks expired", "record locks renewed",
+        "delivery counts repeated", "share sessions lost", "share partitions that followed an election",
+        "offsets skipped by share groups", "transactional batches shared", "aborted batches not shared"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   if (seeds < 100) return;
+  for (const std::string must : {"share partitions reset", "share partitions restored",
+                                 "share partitions of deleted topics", "gaps acknowledged"}) {
+    EXPECT_GT(total[must], 0u) << must;
+  }
   for (const std::string must :
        {"absent coordinators", "minorities that never returned", "power failures of all machines",
         "stops of all machines in turn", "flipped header bits", "rollbacks", "rollbacks whose zxid had caught up"}) {
@@ -130,9 +141,10 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
   std::printf("%s\n", ToString(total).c_str());
   EXPECT_GT(total["records acknowledged"], 0u);
   if (seeds < 15) return;
-  for (const std::string must : {"outdated brokers", "elections without an absent replica", "unclean elections",
-                                 "losses by an unclean election", "losses reported as unclean-election",
-                                 "losses reported as truncated", "partitions that named what they wait for"}) {
+  for (const std::string must :
+       {"outdated brokers", "elections without an absent replica", "unclean elections", "losses by an unclean election",
+        "losses reported as unclean-election", "losses reported as truncated",
+        "partitions that named what they wait for", "share partitions truncated"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
@@ -169,7 +181,7 @@ TEST(BrokerSeeds, K14RestoresThatBrokersCannotSeeBreakPromises) {
 
 TEST(BrokerSeeds, OneSeedGivesOneTrace) {
   spdlog::set_level(spdlog::level::off);
-  for (uint64_t seed : {3, 14, 22}) {
+  for (uint64_t seed : {3, 16, 22}) {
     const RunResult first = RunBrokers({seed});
     const RunResult second = RunBrokers({seed});
     EXPECT_EQ(first.trace, second.trace) << "seed " << seed;

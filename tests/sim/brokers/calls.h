@@ -47,6 +47,8 @@ class Calls {
   void Exchange(NodeNumber broker, int32_t id, std::string frame, absl::Duration timeout, Done done) {
     Send({broker, IdleLane(broker, 0)}, id, std::move(frame), timeout, std::move(done));
   }
+  // As a client that gives the connection up. Whoever waits on it gets Cancelled, inside this call.
+  void Close(NodeNumber broker, int lane) { Break({broker, lane}, absl::CancelledError("the client closed it")); }
   int32_t NextId() { return ++last_id_; }
   // A lane to the broker on which nothing waits.
   int IdleLane(NodeNumber broker, int first) const;

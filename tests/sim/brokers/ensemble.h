@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/cluster/cluster_image.h"
@@ -68,8 +69,9 @@ class EnsembleBelow {
   virtual size_t servers() const { return 0; }
   // Crashes a coordinator and keeps it down, also through Heal, or starts it again.
   virtual void SetPowered(size_t, bool) {}
-  // While it is full, it refuses to let the znodes of transactions grow (L11). False: it does not have this fault.
-  virtual bool SetFullForTransactions(bool) { return false; }
+  // Until the next call, it refuses to let the znodes below this path grow (L11); an empty path means none. False: it
+  // does not have this fault.
+  virtual bool SetFull(std::string_view) { return false; }
   // Something broke that must hold whatever the brokers do; empty: nothing.
   virtual std::string Violation() const { return ""; }
   // How often each fault struck, and what it led to.

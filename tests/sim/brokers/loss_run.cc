@@ -18,6 +18,7 @@
 #include "tests/sim/brokers/outdated_disks.h"
 #include "tests/sim/brokers/producer.h"
 #include "tests/sim/brokers/run_parts.h"
+#include "tests/sim/brokers/shares/workload.h"
 #include "tests/sim/brokers/trimmed_topic.h"
 
 namespace synod::sim {
@@ -42,6 +43,7 @@ class LossRun {
     common.high_watermark_checkpoint_interval = absl::Milliseconds(random_.Between(200, 5000));
     common.absent_replica_wait =
         random_.OneIn(5) ? absl::InfiniteDuration() : absl::Milliseconds(random_.Between(1000, 3000));
+    common.share_groups = SimulatedShareOptions(options.seed);
     facts_.set_absent_wait(common.absent_replica_wait);
     facts_.Force({kUncleanTopic, 0});
     judge_.AllowLosses();
@@ -51,6 +53,11 @@ class LossRun {
       brokers_.push_back(std::make_unique<SimBroker>(&world_, &network_, below_.get(), id, common));
     admin_ = std::make_unique<Administrator>(&world_, &network_, kLossClients, count, std::vector<std::string>(), "");
     trimmed_ = std::make_unique<TrimmedTopic>(parts_, kLossClients, absl::Milliseconds(300));
+    if (!linked && HasShareGroups(options.seed)) {
+      ShareGroupPlan plan{"jobs", {"alpha", "beta", "solo", kUncleanTopic}};
+      plan.may_be_truncated = [this](const TopicPartition& name) { return elections_.lost().contains(name); };
+      shares_ = std::make_unique<ShareWorkload>(parts_, kLossClients, plan, common.share_groups);
+    }
     if (!linked) return;
     const auto await = [this](const auto& why_not) { return loop_.Await(absl::Seconds(60), "second site", why_not); };
     second_site_ = std::make_unique<SecondSite>(SecondSite::Parts{options.seed,
@@ -97,6 +104,7 @@ class LossRun {
     const auto why_not = [this] { return judge_.topics_born() < 5 ? "a topic is missing" : judge_.Unsettled(); };
     if (!loop_.Await(kProgressTimeout, "it does not begin", why_not)) return false;
     if (second_site_ != nullptr) second_site_->Start();
+    if (shares_ != nullptr) shares_->Start();
     trimmed_->Start();
     for (const auto& [partition, state] : judge_.states().states()) {
       if (partition.topic == kTrimmedTopic) continue;
@@ -229,10 +237,12 @@ class LossRun {
 
   void Finish() {
     trimmed_->Stop();
+    if (shares_ != nullptr) shares_->Calm();
     if (second_site_ != nullptr) second_site_->Calm();
     for (const auto& producer : producers_) producer->Drain();
     if (!loop_.Await(absl::Seconds(60), "not quiet long after the outage", [this] { return WhyNotQuiet(); })) return;
     judge_.JudgeLogs();
+    if (shares_ != nullptr) shares_->Finish();
     FailOnViolation(parts_);
     if (second_site_ == nullptr || !loop_.ok()) return;
     second_site_->Finish();
@@ -245,6 +255,7 @@ class LossRun {
     for (const auto& producer : producers_) {
       if (!producer->Idle()) return producer->ToString();
     }
+    if (std::string why = shares_ == nullptr ? "" : shares_->WhyNotQuiet(); !why.empty()) return why;
     for (const auto& [partition, lost] : elections_.lost()) {
       if (std::string why = WhyNotReported(partition, lost); !why.empty())
         return absl::StrCat(partition.ToString(), " lost records from offset ", lost.from, ", but ", why);
@@ -294,6 +305,7 @@ class LossRun {
   ClusterOutage outage_{parts_, &facts_};
   std::unique_ptr<Administrator> admin_;
   std::unique_ptr<TrimmedTopic> trimmed_;
+  std::unique_ptr<ShareWorkload> shares_;  // null in most seeds
   std::vector<std::unique_ptr<SimProducer>> producers_;
   std::unique_ptr<SecondSite> second_site_;
   std::set<std::string> asked_;  // topics for which the operator has forced an election

@@ -1,5 +1,5 @@
-// A short broker simulation with faults that the guarantees do not cover. It has producers only, because the other
-// workloads of broker_run.h cannot go on after a loss.
+// A short broker simulation with faults that the guarantees do not cover. It has producers, and in some seeds a share
+// group (shares/workload.h). The other workloads of broker_run.h cannot go on after a loss.
 //
 // All machines stop under load (cluster_outage.h), sometimes while a follower lags or just after a DeleteRecords was
 // answered. One broker's disks may then be emptied, put back to an earlier copy, or get a flipped bit in a batch header

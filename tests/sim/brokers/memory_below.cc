@@ -81,11 +81,13 @@ void MemoryBelow::JudgeWriter(const broker::cluster::ZnodeChange& change) {
   const auto writer = registered_.find(ensemble_.writer());
   // The same holds for the znode of a transactional id, except that the simulation creates some itself.
   const bool transaction = change.path.starts_with(cluster::kTransactionsPath) && change.version > 0;
-  if (!(transaction || change.path.starts_with(cluster::kGroupsPath)) || writer == registered_.end()) return;
+  const bool share = change.path.starts_with(cluster::kSharesPath);
+  if (!(transaction || share || change.path.starts_with(cluster::kGroupsPath)) || writer == registered_.end()) return;
   const std::vector<std::string> parts = absl::StrSplit(change.path, '/');
-  if (parts.size() < 4) return;
-  const cluster::Value slot =
-      Get(cluster::GroupSlotPath(broker::slots::SlotOf(transaction ? parts.back() : parts[2]))).value();
+  // And for "/synod/shares/GROUP", except that leaders write ".../topics/ID/INCARNATION/PARTITION".
+  if (parts.size() < 4 || (share && parts.size() == 8)) return;
+  const std::string& name = transaction ? parts.back() : parts[share ? 3 : 2];
+  const cluster::Value slot = Get(cluster::GroupSlotPath(broker::slots::SlotOf(name))).value();
   if (cluster::DecodeGroupSlot(slot.data, slot.version)->broker != writer->second)
     violation_ = absl::StrCat("broker ", writer->second.value(), " wrote ", change.path, " without its slot (B8)");
 }
@@ -97,8 +99,8 @@ void MemoryBelow::Observe(Observer observer) {
       [observer = std::move(observer)](const MemoryTree::Changes& changes, int64_t) { observer(changes); });
 }
 
-bool MemoryBelow::SetFullForTransactions(bool full) {
-  ensemble_.full_below = full ? broker::cluster::kTransactionsPath : "";
+bool MemoryBelow::SetFull(std::string_view below) {
+  ensemble_.full_below = below;
   return true;
 }
 

@@ -15,7 +15,7 @@ class MemoryBelow final : public EnsembleBelow {
   std::optional<broker::cluster::Value> Get(const std::string& path) const override { return ensemble_.Get(path); }
   void Disturb(Random*) override {}
   void Heal() override {}
-  bool SetFullForTransactions(bool full) override;
+  bool SetFull(std::string_view below) override;
   std::string Violation() const override { return violation_; }
   void AddCounts(RunCounts* counts) const override;
 

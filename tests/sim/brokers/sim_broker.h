@@ -103,6 +103,8 @@ class SimBroker {
   std::optional<broker::Registration> registration() const;
   EnsembleSession* session() { return process_ == nullptr ? nullptr : process_->session.get(); }
   broker::node::Node* node() { return process_ == nullptr ? nullptr : process_->node.get(); }
+  // REQUIRES up.
+  const broker::cluster::ClusterImage& image() const { return process_->image; }
 
   // Null unless it runs and has the replica open.
   const broker::replication::Partition* Find(const broker::TopicPartition& partition) const;

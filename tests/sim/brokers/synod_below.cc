@@ -31,7 +31,7 @@ ZnodeChange ChangeOf(const std::string& path, const std::optional<Value>& value)
 }
 
 void Walk(const tree::DataTree& tree, const std::string& path, std::vector<ZnodeChange>* nodes) {
-  if (path == broker::cluster::kGroupsPath || path == broker::cluster::kTransactionsPath) return;
+  if (std::ranges::count(broker::cluster::kUnwatchedPaths, path) > 0) return;
   nodes->push_back(ChangeOf(path, Read(tree, path)));
   std::vector<std::string> names;
   if (tree.GetChildren(access::Caller::Unrestricted(), path, &names, nullptr) != tree::Error::kOk) return;

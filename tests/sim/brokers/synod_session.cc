@@ -161,7 +161,7 @@ void SynodSession::BeginFollowing() {
   options.path = "/";
   options.recursive = true;
   options.with_data = true;
-  options.except = {std::string(broker::cluster::kGroupsPath), std::string(broker::cluster::kTransactionsPath)};
+  options.except.assign(broker::cluster::kUnwatchedPaths.begin(), broker::cluster::kUnwatchedPaths.end());
   options.progress = absl::Milliseconds(500);
   client::FollowCallbacks callbacks;
   callbacks.on_events = [this](std::vector<client::FollowEvent> events, client::Cursor cursor) {

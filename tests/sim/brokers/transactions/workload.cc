@@ -91,7 +91,7 @@ void TransactionWorkload::TickUnderFaults() {
 }
 
 void TransactionWorkload::SetFull(bool full) {
-  if (full == full_ || !parts_.below->SetFullForTransactions(full)) return;
+  if (full == full_ || !parts_.below->SetFull(full ? broker::cluster::kTransactionsPath : "")) return;
   full_ = full;
   truth_.Count("full ensembles", full ? 1 : 0);
 }

@@ -63,6 +63,7 @@ class TransactionWorkload {
   std::string WhyNotQuiet();
   // The last checks, in a quiet cluster.
   void Finish();
+  TransactionTruth* truth() { return &truth_; }
 
  private:
   struct Running {
