@@ -181,15 +181,18 @@ void SharePartition::Lend(const cluster::ShareSettings& settings, Demand* demand
   if (!writing_ && Now() - stored_at_ > kIdleCheckInterval && world_.queue.waiting_writes() == 0) Store();
   if (loading_ || !HasAvailable(*partition_, *window_, settings)) return;
   const absl::Status status = LendFromLog(*partition_, settings, Now(), &*window_, demand, bytes_left, loan);
+  loading_ = !status.ok();
+  const auto resume = [this] {
+    loading_ = false;
+    Wake();
+  };
   if (absl::IsUnavailable(status)) {
-    loading_ = true;
-    handlers::LoadMissing(world_.parts, *partition_, 0, WhileValid([this] {
-                            loading_ = false;
-                            Wake();
-                          }));
+    handlers::LoadMissing(world_.parts, *partition_, 0, WhileValid(resume));
   } else if (!status.ok()) {
     SLOG_WARN_LIMITED("{}: cannot read the log: {}", Subject(), std::string(status.message()));
     problem_ = {ErrorCode::kKafkaStorageError, "the leader cannot read its log"};
+    // Without a pause, the next waiting fetch would read again at once, and its result would wake this one.
+    world_.parts.replicas->deadlines()->After(kRetryPause, WhileValid(resume));
     partition_->CheckInSync();  // another replica may have to lead
   }
   Settle();
