@@ -131,7 +131,9 @@ class RequestLimits final : public Gate {
       return LogRefusal(*call, DescribeExcess(size.longest_string, kRequestStringBytesMax, "bytes in one string"));
     }
     RequestAmounts asked = {size.entries, size.string_bytes, CountResources(request), CountWrites(request)};
-    if constexpr (Request::kKey == protocol::ApiKey::kOffsetFetch) asked.groups = request.groups.size();
+    if constexpr (Request::kKey == protocol::ApiKey::kOffsetFetch ||
+                  Request::kKey == protocol::ApiKey::kDescribeShareGroupOffsets)
+      asked.groups = request.groups.size();
     if constexpr (Request::kKey == protocol::ApiKey::kListGroups) asked.filters = size.entries;
     if (FindExcess(asked, kSpareAmounts)) {
       if constexpr (Request::kKey == protocol::ApiKey::kProduce) asked.writes -= CountUnknownWrites(*image_, request);
