@@ -17,6 +17,8 @@ constexpr size_t kShareIdBytesMax = 1024;
 constexpr size_t kShareSubscriptionBytesMax = 256 << 10;
 // A topic's znode is deleted with this many partitions below it. The others are deleted one by one before.
 constexpr int32_t kPartitionsPerRemoval = 1000;
+// The names of this many deleted topics are kept, in entries without partitions.
+constexpr int64_t kDeletedTopicsMax = 100;
 
 cluster::Write PutShareZnode(std::string path, std::string data) {
   cluster::Write write = cluster::Write::Put(std::move(path), std::move(data));
@@ -203,10 +205,19 @@ const cluster::ShareTopic* ShareGroup::Track(const std::string& name, bool subsc
 void ShareGroup::OnImage(const cluster::ImageDelta* delta) {
   const cluster::ClusterImage& image = *world_->image;
   for (auto it = topics_.begin(); it != topics_.end();) {
-    const auto& [id, topic] = *it++;
-    // A topic that is missing without a tombstone may return (B9).
+    const auto& [known_id, topic] = *it++;
     const cluster::TopicInfo* const info = image.topic(topic.name);
-    if (info == nullptr ? image.deleted(id) : info->id != id) Untrack(TopicId(id));
+    // A topic that is missing without a tombstone may return (B9).
+    if (info == nullptr ? topic.partitions == 0 || !image.deleted(known_id) : info->id == known_id) continue;
+    const TopicId id = known_id;
+    const cluster::ShareTopic deleted{topic.name};
+    // A topic that is created again, or undeleted, is read from its start even if no member runs at that time.
+    Track(deleted.name, /*subscribes=*/false);
+    Untrack(id);
+    const auto is_deleted = [](const auto& entry) { return entry.second.partitions == 0; };
+    if (info != nullptr || std::ranges::count_if(topics_, is_deleted) >= kDeletedTopicsMax) continue;
+    journal_.Append(
+        PutShareZnode(cluster::ShareTopicPath(name_, id), cluster::EncodeShareTopic(topics_[id] = deleted)));
   }
   bool changed = false;
   for (const auto& [id, member] : members_) {
