@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/access/acl_table.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
 #include "broker/controller/election.h"
 #include "broker/handlers/dispatch/gathering.h"
@@ -31,6 +32,20 @@ ShareCounts CountShares(const share::Sessions& sessions) {
                                           [](const auto& entry) { return entry.second->problem().error; });
   return {sessions.size(),     sessions.refusals(),           world.delivered, world.given_up, world.queue.writes(),
           world.failed_writes, static_cast<uint64_t>(stalled)};
+}
+
+// A leader that was rolled back to a release without share groups cannot report the partitions that it stalls.
+uint64_t CountUnservedShares(const group::ShareGroup& group, const cluster::ClusterImage& image) {
+  uint64_t count = 0;
+  for (const auto& [id, topic] : group.topics()) {
+    const cluster::TopicInfo* const info = image.topic(id, nullptr);
+    if (info == nullptr || group.members().empty()) continue;
+    count += std::ranges::count_if(info->partitions, [&image](const cluster::PartitionInfo& partition) {
+      const cluster::BrokerInfo* const leader = partition.state ? image.broker(partition.state->leader) : nullptr;
+      return leader != nullptr && !leader->features.contains(cluster::kShareGroupsFeature);
+    });
+  }
+  return count;
 }
 
 // The partitions that have a commit or a member, with the commit. An assignment can name partitions that do not exist.
@@ -85,8 +100,8 @@ Figures Node::GetFigures() const {
   figures.partitions.quarantined =
       static_cast<int32_t>(std::ranges::count_if(replicas_.quarantined(), unlisted)) - figures.partitions.truncated;
   figures.unacknowledged_losses = replicas_.unacknowledged_losses();
-  CountGroups(&figures);
   figures.shares = CountShares(apis_.shares());
+  CountGroups(&figures);
   figures.links = links_.reports();
   figures.transactions = apis_.transaction_counts();
   for (const auto& [name, api] : dispatch_.figures())
@@ -183,6 +198,7 @@ void Node::CountGroups(Figures* figures) const {
   groups_.List(&groups);
   for (const group::LiveGroup* group : groups) {
     ++figures->groups.coordinated;
+    if (group->share() != nullptr) figures->shares.stalled += CountUnservedShares(*group->share(), *parts_.image);
     figures->groups.stored_bytes += group->StoredBytes();
     figures->groups.members += static_cast<int32_t>(group->member_count());
     if (group->member_count() > 0 && std::string_view(group->state_name()) != "Stable") ++figures->groups.rebalancing;

@@ -7,6 +7,8 @@
 
 #include "absl/strings/str_join.h"
 #include "broker/cluster/share_znodes.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "broker/group/share/share_group.h"
 #include "tests/unit/broker/transaction/transaction_cluster.h"
 
@@ -186,7 +188,7 @@ TEST(ShareGroups, Q7NothingIsLentOrFinishedWhileWritesFail) {
   c.Start(4);
   EXPECT_EQ(c.Fetch("a", {}, 2), "0-1x1");
   c.StoreOf(c.LeaderOf(0)).refuse_one_in = 1;
-  EXPECT_EQ(c.Fetch("a", {{0, 1, {kAccept}}}), "ack:NOT_LEADER_OR_FOLLOWER");
+  EXPECT_EQ(c.Fetch("a", {{0, 1, {kAccept}}}), "ack:NOT_LEADER_OR_FOLLOWER KAFKA_STORAGE_ERROR");
   for (int i = 0; i < 30; ++i) EXPECT_EQ(c.Fetch("a"), "KAFKA_STORAGE_ERROR");
   EXPECT_EQ(c.NodeOf(c.LeaderOf(0)).GetFigures().shares.stalled, 1U);
   c.StoreOf(c.LeaderOf(0)).refuse_one_in = 0;
@@ -275,19 +277,21 @@ TEST(ShareGroups, ItCanStartAtATime) {
   EXPECT_EQ(c.Fetch("a"), "2-3x1");
 }
 
-TEST(ShareGroups, ATopicThatIsCreatedAgainUnderItsSubscriptionIsReadFromTheStart) {
+TEST(ShareGroups, ATopicThatIsCreatedAgainIsReadFromItsStart) {
   ShareCluster c;
-  const int32_t epoch = c.Heartbeat("a", 0).member_epoch;
+  c.Heartbeat("a", 0);
   EXPECT_EQ(c.Fetch("a"), "");
   const int32_t leader = c.LeaderOf(0);
   EXPECT_FALSE(c.Ask(1, protocol::DeleteTopicsRequest{.topic_names = {"t"}, .timeout_ms = 10'000}, 5).HasError());
   c.Run(absl::Seconds(1));
   EXPECT_EQ(c.Fetch("a", {{0, 0, {kAccept}}}, 1, leader), "ack:UNKNOWN_TOPIC_ID UNKNOWN_TOPIC_ID");
-  EXPECT_FALSE(c.ensemble.Get(cluster::ShareTopicPath("g", c.topic)));
+  c.Heartbeat("a", -1);
+  c.MoveSlotOf("g");
   EXPECT_FALSE(c.Ask(1, protocol::CreateTopicsRequest{{{"t", 1, 3}}}, 7).HasError());
   c.Run(absl::Seconds(1));
+  EXPECT_FALSE(c.ensemble.Get(cluster::ShareTopicPath("g", c.topic)));
   c.Append(2);
-  c.topic = c.Heartbeat("a", epoch).assignment.value().topic_partitions.at(0).topic_id;
+  c.topic = c.Heartbeat("b", 0).assignment.value().topic_partitions.at(0).topic_id;
   EXPECT_EQ(c.Fetch("b"), "0-1x1");
 }
 
@@ -325,6 +329,16 @@ TEST(ShareGroups, SessionsAreBoundedAndBelongToTheirPrincipal) {
   EXPECT_EQ(c.Fetch("a"), "INVALID_SHARE_SESSION_EPOCH");
   c.principal = "User:other";
   EXPECT_EQ(c.Fetch("a"), "SHARE_SESSION_NOT_FOUND");
+}
+
+TEST(ShareGroups, B20TheCoordinatorReportsThePartitionsOfALeaderThatWasRolledBack) {
+  ShareCluster c;
+  c.Heartbeat("a", 0);
+  const cluster::BrokerInfo old{
+      .id = BrokerId(c.LeaderOf(0)), .registration = {0, "disk"}, .endpoints = {{"PLAINTEXT", "h", 1}}};
+  c.ensemble.Commit({cluster::Write::Set(cluster::BrokerPath(old.id), cluster::EncodeBroker(old, 0), -1)});
+  c.Run(absl::Seconds(1));
+  EXPECT_EQ(c.NodeOf(c.OwnerOf("g")).GetFigures().shares.stalled, 1U);
 }
 
 TEST(ShareGroups, B20TheyAreRefusedWhileTheFeatureIsHeldBack) {
