@@ -11,6 +11,7 @@
 #include "broker/model/transaction_marker.h"
 #include "coordinator/base/check.h"
 #include "tests/sim/brokers/table.h"
+#include "tests/sim/brokers/transactions/topics.h"
 
 namespace synod::sim {
 namespace {
@@ -44,7 +45,9 @@ std::vector<std::string_view> SplitBatches(std::string_view bytes) {
   return batches;
 }
 
-void AddContents(std::string_view batch, std::map<int64_t, size_t>* contents) {
+// `latest` may be null. It gets the highest offset of each key, and whether that record has a value.
+using LatestByKey = std::map<std::string, std::pair<int64_t, bool>>;
+void AddContents(std::string_view batch, std::map<int64_t, size_t>* contents, LatestByKey* latest = nullptr) {
   std::string buffer;
   std::string_view unpacked;
   SYNOD_CHECK(broker::log::UnpackRecords(batch, &buffer, &unpacked).ok());
@@ -53,6 +56,9 @@ void AddContents(std::string_view batch, std::map<int64_t, size_t>* contents) {
   for (broker::Record record; reader.Next(&record);) {
     const std::string text = std::string(record.key.value_or("")).append(record.value.value_or(""));
     (*contents)[base_offset + record.offset_delta] = std::max<size_t>(std::hash<std::string>()(text), 1);
+    if (latest == nullptr) continue;
+    std::pair<int64_t, bool>& known = (*latest)[std::string(record.key.value_or(""))];
+    known = std::max(known, std::pair(base_offset + record.offset_delta, record.value.has_value()));
   }
 }
 
@@ -264,6 +270,7 @@ void ShareChecker::JudgeLogs() {
 
 void ShareChecker::JudgeLog(const PartitionId& id, std::string_view batches, int64_t start_offset) {
   std::map<int64_t, size_t> visible;
+  LatestByKey latest;
   std::map<int64_t, bool> aborts;  // by producer: its next marker
   const std::vector<std::string_view> all = SplitBatches(batches);
   for (auto batch = all.rbegin(); batch != all.rend(); ++batch) {
@@ -275,8 +282,16 @@ void ShareChecker::JudgeLog(const PartitionId& id, std::string_view batches, int
       if (partitions_[id].rows[header.base_offset].fate != Fate::kSkipped)
         Violated(id, header.base_offset, "was delivered, and is aborted (Q5)");
     } else {
-      AddContents(*batch, &visible);
+      AddContents(*batch, &visible, &latest);
     }
+  }
+  // Replicas compact at different times, so an earlier leader may have lacked tombstones and replaced records.
+  if (NameOf(id).topic == kTableTopic || NameOf(id).topic == kBalancesTopic) {
+    std::set<int64_t> kept;
+    for (const auto& [key, last] : latest) {
+      if (last.second) kept.insert(last.first);
+    }
+    std::erase_if(visible, [&kept](const auto& entry) { return !kept.contains(entry.first); });
   }
   for (const auto& [offset, content] : visible) {
     const Row& row = partitions_[id].rows[offset];
