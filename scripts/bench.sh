@@ -5,7 +5,7 @@
 #   scripts/bench.sh etcd [--rows LIST] [--rounds N] [--keys N] [--only etcd|synod] [--help]
 #       compares Synod with etcd 3.7, each through its own gRPC client. It needs go, which builds etcd
 #   scripts/bench.sh kafka [--quick] [--rows LIST] [--help]
-#       measures the brokers: throughput, latency, keyed and sustained loads, offset commits, transactions, idle cost and failover; and beside Apache Kafka 4
+#       measures the brokers: throughput, latency, keyed and sustained loads, offset commits, transactions, share groups, idle cost and failover; and beside Apache Kafka 4
 #   scripts/bench.sh backup [--znodes N] [--rounds N] [--seconds N] [--help]
 #       measures backups under write load: duration, write latency and server memory
 #   scripts/bench.sh tls [--quick] [--rows LIST] [--rounds N] [--help]

@@ -17,6 +17,7 @@ import kafka_idle_consumer
 import kafka_join
 import kafka_keyed
 import kafka_partitions
+import kafka_shares
 import kafka_transactions
 import machine
 from apache_kafka import ApacheKafka
@@ -24,7 +25,7 @@ from ensembles import maven_class_path
 from machine import BenchError
 
 ROWS = ["produce", "latency", "commits", "idle", "partitions", "failover", "controller", "compare", "transactions", "interval", "aborted", "join",
-        "keyed", "sustained", "idle-consumer"]
+        "keyed", "sustained", "idle-consumer", "shares"]
 
 
 class Cluster:
@@ -273,6 +274,19 @@ class Bench:
             self.load("topic", "--partitions", kafka_idle_consumer.PARTITIONS, "--replicas", 1, topic=kafka_idle_consumer.TOPIC)
         return kafka_transactions.table(kafka_idle_consumer.compare({**old, "Synod": self.cluster}, create_topic, self.kafka_class_path(), o.rounds))
 
+    def shares_phase(self):
+        o, columns = self.options, {}
+        class_path = self.kafka_class_path()
+        kafka = [] if o.only else [(f"Kafka {o.kafka}", ApacheKafka(o.data, class_path, False), o.warm_up)]
+        with kafka_shares.client(class_path) as client:
+            for name, self.cluster, warm_up in [*kafka, ("Synod", self.cluster, min(o.warm_up, 5))]:
+                print(name, flush=True)
+                kafka_comparison.start(self.cluster)
+                columns[name] = kafka_shares.measure(client, self.cluster.brokers(), warm_up, o.seconds, o.rounds)
+                self.cluster.stop()
+        self.cluster.prepare()
+        return kafka_transactions.table(columns)
+
     def interval_phase(self):
         columns = {}
         clusters = self.transaction_clusters()
@@ -337,7 +351,7 @@ def parse(arguments):
     parser = argparse.ArgumentParser(prog="scripts/bench.sh kafka", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="a shorter run with less precise results")
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
-    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval, join, keyed and idle-consumer; the median is reported (3; --quick: 1)")
+    parser.add_argument("--rounds", type=int, help="repetitions of produce, latency, commits, compare, transactions, interval, join, keyed, idle-consumer and shares; the median is reported (3; --quick: 1)")
     parser.add_argument("--codecs", default="lz4,zstd", help="compression codecs to measure besides uncompressed batches (%(default)s)")
     parser.add_argument("--trials", type=int, help="how often to kill the leader (10; --quick: 2)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (10; --quick: 4)")
@@ -347,7 +361,7 @@ def parse(arguments):
     parser.add_argument("--aborted", type=int, default=100_000, help="transactions in the row aborted (%(default)s)")
     parser.add_argument("--members", type=int, default=1000, help="members in the row join, each with ten partitions (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka to compare with (%(default)s)")
-    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions, interval, join, keyed and sustained")
+    parser.add_argument("--only", choices=["synod"], help="leave Apache Kafka out of the rows compare, transactions, interval, join, keyed, sustained and shares")
     parser.add_argument("--systems", type=lambda text: text.split(","), metavar="LIST",
                         help=f"what the rows keyed and sustained compare ({','.join(kafka_keyed.SYSTEMS)}; old needs --old-bin)")
     parser.add_argument("--old-bin", type=os.path.realpath, metavar="DIR", help="the programs of an earlier release")
@@ -394,6 +408,7 @@ def main():
             bench.failover_phase(kills)
         phases = {"transactions": bench.transactions_phase, "aborted": bench.aborted_phase, "interval": bench.interval_phase,
                   "join": bench.join_phase, "compare": bench.comparison_phase, "idle-consumer": bench.idle_consumer_phase,
+                  "shares": bench.shares_phase,
                   "keyed": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.keyed),
                   "sustained": lambda: bench.keyed_phase(kafka_keyed.KeyedBench.sustained)}
         tables = [phase() for row, phase in phases.items() if row in o.rows]
