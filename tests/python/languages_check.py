@@ -1,4 +1,4 @@
-"""Builds the Go and Java examples as docs/internals/details.md says, and runs each through a pause and a kill of its server. Not part of CI.
+"""Builds the Go and Java examples of docs/internals/details.md, and runs each through a pause and a kill of its server. Not part of CI.
 
     /usr/bin/python3 -m tests.python.languages_check
 """
