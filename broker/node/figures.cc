@@ -25,6 +25,8 @@ namespace synod::broker::node {
 namespace {
 
 constexpr size_t kAssignedPartitionsMax = 100'000;  // of one member
+// /metrics fails after two seconds, and must also answer while the ensemble does not.
+constexpr absl::Duration kSharePositionsTimeout = absl::Milliseconds(700);
 
 ShareCounts CountShares(const share::Sessions& sessions) {
   const share::ShareWorld& world = sessions.world();
@@ -240,10 +242,11 @@ void Node::AskEndOffsets(Figures figures, absl::AnyInvocable<void(Figures)> done
   for (const group::LiveGroup* const live : groups) {
     if (live->share() != nullptr) topics[live->name()] = live->share()->topics();
   }
-  share::ReadPositions(apis_.data(), parts_.fetches, topics, [all](std::vector<SharePosition> positions) {
-    all->response.share_positions = std::move(positions);
-    all->Close();
-  });
+  share::ReadPositions(apis_.data(), parts_.fetches, topics, kSharePositionsTimeout,
+                       [all](std::vector<SharePosition> positions) {
+                         all->response.share_positions = std::move(positions);
+                         all->Close();
+                       });
 }
 
 }  // namespace synod::broker::node

@@ -27,6 +27,8 @@ using handlers::EntryResult;
 using handlers::RequestInfo;
 using handlers::Respond;
 
+constexpr absl::Duration kDescribeOffsetsTimeout = absl::Seconds(2);
+
 struct GroupParts {
   handlers::DataParts data;
   protocol::PeerClient* peers;
@@ -71,7 +73,8 @@ void Heartbeat(const GroupParts& parts, const RequestInfo& info, const protocol:
                                      .rack = request.rack_id};
   if (const auto& names = request.subscribed_topic_names) heartbeat.topics.emplace(names->begin(), names->end());
   parts.coordinator->ShareHeartbeat(
-      request.group_id, std::move(heartbeat), [respond = std::move(respond)](group::HeartbeatAnswer answer) mutable {
+      request.group_id, std::move(heartbeat),
+      [respond = std::move(respond)](const group::HeartbeatAnswer& answer) mutable {
         respond(handlers::HeartbeatResponse<protocol::ShareGroupHeartbeatResponse>(answer));
       });
 }
@@ -170,7 +173,7 @@ void DescribeOffsets(const GroupParts& parts, const RequestInfo& /*info*/,
   };
   const auto all = std::make_shared<handlers::Gathering<Found>>(
       [parts, request = std::move(request), respond = std::move(respond)](const Found& found) mutable {
-        ReadPositions(parts.data, parts.peers, found.topics,
+        ReadPositions(parts.data, parts.peers, found.topics, kDescribeOffsetsTimeout,
                       [image = parts.data.image, errors = found.errors, request = std::move(request),
                        respond = std::move(respond)](const std::vector<SharePosition>& positions) mutable {
                         protocol::DescribeShareGroupOffsetsResponse response;
@@ -195,11 +198,11 @@ void DescribeOffsets(const GroupParts& parts, const RequestInfo& /*info*/,
 
 // Runs `change(group, request, &response, done)` on an empty share group, and responds when `done` has run.
 template <typename Request, typename Change>
-void ChangeOffsets(const GroupParts& parts, const Request& request, std::optional<std::string> creator,
+void ChangeOffsets(const GroupParts& parts, const Request& request, const std::optional<std::string>& creator,
                    Respond<typename Request::Response> respond, Change change) {
   using Response = typename Request::Response;
   parts.coordinator->WithShareGroup(
-      request.group_id, std::move(creator),
+      request.group_id, creator,
       [request, change, respond = std::move(respond)](ErrorCode error, std::string message,
                                                       group::ShareGroup* group) mutable {
         const auto response = std::make_shared<Response>();

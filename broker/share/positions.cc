@@ -13,8 +13,6 @@
 namespace synod::broker::share {
 namespace {
 
-constexpr absl::Duration kPositionsTimeout = absl::Seconds(2);
-
 // Owned by its deadline, so that a read that hangs holds on to no request.
 struct PositionReading : std::enable_shared_from_this<PositionReading> {
   struct Line {
@@ -107,7 +105,7 @@ struct PositionReading : std::enable_shared_from_this<PositionReading> {
 }  // namespace
 
 void ReadPositions(const handlers::DataParts& parts, protocol::PeerClient* peers, const TopicsOfGroups& groups,
-                   absl::AnyInvocable<void(std::vector<SharePosition>)> done) {
+                   absl::Duration timeout, absl::AnyInvocable<void(std::vector<SharePosition>)> done) {
   const auto reading = std::make_shared<PositionReading>();
   reading->parts = parts;
   reading->peers = peers;
@@ -116,7 +114,7 @@ void ReadPositions(const handlers::DataParts& parts, protocol::PeerClient* peers
     for (const auto& [id, topic] : topics) reading->ReadTopic(group, id, topic);
   }
   if (reading->open > 1)
-    reading->deadline = parts.replicas->deadlines()->After(kPositionsTimeout, [reading] { reading->AskLeaders(); });
+    reading->deadline = parts.replicas->deadlines()->After(timeout, [reading] { reading->AskLeaders(); });
   reading->Close();
 }
 

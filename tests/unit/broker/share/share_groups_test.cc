@@ -331,6 +331,17 @@ TEST(ShareGroups, SessionsAreBoundedAndBelongToTheirPrincipal) {
   EXPECT_EQ(c.Fetch("a"), "SHARE_SESSION_NOT_FOUND");
 }
 
+TEST(ShareGroups, TheMetricsComeInTimeWhileTheEnsembleIsSilent) {
+  ShareCluster c;
+  c.Start(1);
+  c.StoreOf(c.OwnerOf("g")).Cut();
+  std::vector<SharePosition> positions;
+  c.NodeOf(c.OwnerOf("g")).AskEndOffsets({}, [&](const node::Figures& all) { positions = all.share_positions; });
+  c.Run(absl::Milliseconds(900));
+  ASSERT_EQ(positions.size(), 2U);
+  EXPECT_EQ(positions[0].error, ErrorCode::kCoordinatorNotAvailable);
+}
+
 TEST(ShareGroups, B20TheCoordinatorReportsThePartitionsOfALeaderThatWasRolledBack) {
   ShareCluster c;
   c.Heartbeat("a", 0);
