@@ -75,7 +75,7 @@ void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::Partiti
   Sync([this] { OnSynced(); });
 }
 
-int64_t Partition::own_offset() const { return needs_sync_ ? log_->synced_offset() : log_->end_offset(); }
+int64_t Partition::own_offset() const { return needs_sync_ ? syncs_.DurableOffset() : log_->end_offset(); }
 
 bool Partition::MayHaveReported() const {
   return reported_ || own_offset() > 0 || (!surroundings_->options->sync_before_ack && high_watermark_ > 0);

@@ -1,5 +1,6 @@
 #include "broker/replication/replica_syncs.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -19,6 +20,16 @@ bool ReplicaSyncs::AwaitsJournal() const {
   const ReplicaJournal& journal = *partition_->directory()->journal();
   const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
   return journal.Synced(key).epoch < last && last <= journal.Latest(key).epoch;
+}
+
+int64_t ReplicaSyncs::DurableOffset() const {
+  const log::PartitionLog& log = *partition_->log();
+  if (held_.empty()) return log.synced_offset();
+  // Just after a start, the journal has no synced entry, and recovery has already confirmed the last batch.
+  const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
+  if (partition_->directory()->journal()->Synced(key).epoch == kNoEpoch) return log.synced_offset();
+  const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(log.last_epoch().value() - 1)).end_offset;
+  return std::min(log.synced_offset(), std::max(epoch_start, log.start_offset()));
 }
 
 void ReplicaSyncs::Sync(absl::AnyInvocable<void()> done) {

@@ -25,6 +25,9 @@ class ReplicaSyncs {
 
   // See Partition::Sync.
   void Sync(absl::AnyInvocable<void()> done);
+  // The log's synced offset, without the batches that wait for the journal. A sync that was requested before they were
+  // appended may have covered them, but recovery would still truncate them (B33).
+  int64_t DurableOffset() const;
   void SyncStart();
   // Stores a start offset that did not fit before. Returns whether a sync is needed to store new leader epochs.
   bool RequestCheckpoint();

@@ -14,6 +14,7 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
     Seen& seen = seen_[{partition->topic_id(), partition->name().partition}];
     const bool reopened = seen.check + 1 != checks_;
     const int64_t end = log.end_offset();
+    const int64_t synced = std::min(log.synced_offset(), partition->own_offset());  // what it may report (B6)
     // An empty log may be a new one, after a reassignment.
     if (reopened && seen.certain && end > 0 && log.damaged_from() < 0 && (end < seen.synced || end > seen.end)) {
       wrong = absl::StrCat(partition->name().ToString(), " was opened with end offset ", end, ", but had synced ",
@@ -21,11 +22,10 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
     }
     const bool rewritten = !reopened && partition->rewrites() != seen.rewrites;
     const bool interrupted = faulty && rewritten;
-    const bool certain = !interrupted && (seen.certain || (!reopened && log.synced_offset() > seen.synced));
+    const bool certain = !interrupted && (seen.certain || (!reopened && synced > seen.synced));
     // A reopened log counts only its checkpoint as synced, but a second crash must not take the rest.
     const int64_t kept = seen.certain && !rewritten ? std::min(seen.synced, end) : 0;
-    seen = {std::max(log.synced_offset(), kept), end, partition->rewrites(), checks_, certain,
-            std::max(seen.highest_end, end)};
+    seen = {std::max(synced, kept), end, partition->rewrites(), checks_, certain, std::max(seen.highest_end, end)};
   });
   return wrong;
 }
