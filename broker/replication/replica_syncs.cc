@@ -27,8 +27,14 @@ int64_t ReplicaSyncs::DurableOffset() const {
   if (held_.empty()) return log.synced_offset();
   // Just after a start, the journal has no synced entry, and recovery has already confirmed the last batch.
   const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
-  if (partition_->directory()->journal()->Synced(key).epoch == kNoEpoch) return log.synced_offset();
-  const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(log.last_epoch().value() - 1)).end_offset;
+  const ReplicaJournal& journal = *partition_->directory()->journal();
+  const LeaderEpoch known = journal.Synced(key).epoch;
+  if (known == kNoEpoch) return log.synced_offset();
+  // As in AwaitsJournal. Otherwise syncs would be repeated without a pause until the held ones are released.
+  const LeaderEpoch last = log.last_epoch();
+  if (last <= known || last <= checkpointed_epochs_.second || last > journal.Latest(key).epoch)
+    return log.synced_offset();
+  const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(last.value() - 1)).end_offset;
   return std::min(log.synced_offset(), std::max(epoch_start, log.start_offset()));
 }
 
