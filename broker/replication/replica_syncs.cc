@@ -14,27 +14,24 @@ constexpr absl::Duration kJournalPoll = absl::Milliseconds(1);
 
 }  // namespace
 
-bool ReplicaSyncs::AwaitsJournal() const {
-  const LeaderEpoch last = partition_->log()->last_epoch();
-  if (last <= checkpointed_epochs_.second || partition_->IsSynced()) return false;
-  const ReplicaJournal& journal = *partition_->directory()->journal();
-  const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
-  return journal.Synced(key).epoch < last && last <= journal.Latest(key).epoch;
+LeaderEpoch ReplicaSyncs::JournaledEpoch() const {
+  return partition_->directory()->journal()->Synced({partition_->topic_id(), partition_->name().partition}).epoch;
 }
+
+bool ReplicaSyncs::LastEpochIsUnsynced() const {
+  const LeaderEpoch last = partition_->log()->last_epoch();
+  if (last <= checkpointed_epochs_.second || last <= JournaledEpoch()) return false;
+  return last <=
+         partition_->directory()->journal()->Latest({partition_->topic_id(), partition_->name().partition}).epoch;
+}
+
+bool ReplicaSyncs::AwaitsJournal() const { return LastEpochIsUnsynced() && !partition_->IsSynced(); }
 
 int64_t ReplicaSyncs::DurableOffset() const {
   const log::PartitionLog& log = *partition_->log();
-  if (held_.empty()) return log.synced_offset();
   // Just after a start, the journal has no synced entry, and recovery has already confirmed the last batch.
-  const ReplicaJournal::Key key{partition_->topic_id(), partition_->name().partition};
-  const ReplicaJournal& journal = *partition_->directory()->journal();
-  const LeaderEpoch known = journal.Synced(key).epoch;
-  if (known == kNoEpoch) return log.synced_offset();
-  // As in AwaitsJournal. Otherwise syncs would be repeated without a pause until the held ones are released.
-  const LeaderEpoch last = log.last_epoch();
-  if (last <= known || last <= checkpointed_epochs_.second || last > journal.Latest(key).epoch)
-    return log.synced_offset();
-  const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(last.value() - 1)).end_offset;
+  if (held_.empty() || !LastEpochIsUnsynced() || JournaledEpoch() == kNoEpoch) return log.synced_offset();
+  const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(log.last_epoch().value() - 1)).end_offset;
   return std::min(log.synced_offset(), std::max(epoch_start, log.start_offset()));
 }
 

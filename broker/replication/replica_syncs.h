@@ -35,7 +35,9 @@ class ReplicaSyncs {
   void Cancel() { scope_.Cancel(); }
 
  private:
+  LeaderEpoch JournaledEpoch() const;
   // The journal has yet to sync the leader epoch of the last batch, which the next start would take for corrupt.
+  bool LastEpochIsUnsynced() const;
   bool AwaitsJournal() const;
   void SyncAfterJournal();
 
