@@ -1,5 +1,5 @@
 # The Python client. `languages_check.py`, for the Go and Java examples, runs outside CI.
-set(package_options INPUTS docs/python.md CMakeLists.txt proto scripts/cluster.sh scripts/python_package.sh scripts/packages.sh
+set(package_options INPUTS README.md docs/python.md CMakeLists.txt proto scripts/cluster.sh scripts/python_package.sh scripts/packages.sh
   tests/interop/fetch_clients.py)
 set(faults_options PROGRAMS peer_routes)
 set(programs_options INPUTS tests/interop/fetch_clients.py SHARE SYNOD_PYTHON_FORKS=5)

@@ -1,4 +1,4 @@
-"""The Python client installs in every documented way, without a compiler or protoc, and runs the README's example."""
+"""The Python client installs in every documented way, without a compiler or protoc, and runs the manual's and the README's examples."""
 import os
 import re
 import shutil
@@ -11,6 +11,8 @@ import pytest
 from tests import CLIENTS, ROOT
 from tests.harness.pytest_suite import run_pytest
 from tests.python.support import SOURCES
+
+import synod  # isort: skip
 
 
 def run(*words, **options):
@@ -27,6 +29,12 @@ def test_the_generated_code_and_the_version_are_current(tmp_path):
         assert path.read_bytes() == (SOURCES / path.relative_to(tmp_path)).read_bytes(), "run scripts/python_package.sh --generate"
     version = tomllib.loads((SOURCES / "pyproject.toml").read_text())["project"]["version"]
     assert re.search(rf"project\(\w+ VERSION {re.escape(version)}\b", (ROOT / "CMakeLists.txt").read_text())
+
+
+def example_of(page):
+    example = re.search(r"```python\n(.*?)```", (ROOT / page).read_text(encoding="utf-8"), re.S)[1]
+    assert len(example.splitlines()) <= 10
+    return example
 
 
 @pytest.fixture(scope="module")
@@ -46,8 +54,7 @@ def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
     run(sys.executable, "-m", "venv", tmp_path / "venv")
     os.symlink(shutil.which("git"), tmp_path / "venv/bin/git")
     isolated = {"cwd": tmp_path, "env": {"PATH": str(tmp_path / "venv/bin"), "HOME": str(tmp_path)}}
-    example = re.search(r"```python\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.S)[1]
-    assert len(example.splitlines()) <= 10
+    example = example_of("docs/python.md")
     tokens = []
     for source in (folder, f"git+file://{tmp_path}/checkout#subdirectory=coordinator/client/python", wheel, sdist):
         run("pip", "install", "--no-compile", "--no-index", "--find-links", CLIENTS / "wheels", source, **isolated)
@@ -55,6 +62,24 @@ def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
         assert len(list(tmp_path.glob("venv/lib/*/site-packages/synod/py.typed"))) == 1
         run("pip", "uninstall", "--yes", "synod", **isolated)
     assert tokens == sorted(set(tokens))
+
+
+def test_the_lock_of_the_readme_writes_unless_a_later_holder_has(cluster, capsys):
+    example = example_of("README.md")
+    with synod.Client() as client:
+        fences = []
+        for _ in range(2):
+            exec(example, {})
+            fences.append(client.get("/fence")[0])
+        assert capsys.readouterr().out == "written\nwritten\n"
+        assert fences[0] < fences[1]
+        assert client.get("/report")[0] == b"done"
+
+        client.set("/fence", b"%019d" % (int(fences[1]) + 1_000_000))
+        client.set("/report", b"of a later holder")
+        exec(example, {})
+        assert capsys.readouterr().out == "refused\n"
+        assert client.get("/report")[0] == b"of a later holder"
 
 
 if __name__ == "__main__":

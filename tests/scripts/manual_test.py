@@ -93,6 +93,26 @@ def test_the_pages_for_users_are_short():
     assert sum(words.values()) <= MAX_WORDS, "the manual has too many words; remove a subject, or move it to docs/internals"
 
 
+def table_rows(text):
+    return [[cell.strip() for cell in line.strip("|").split("|")] for line in text.splitlines() if line.startswith("|")]
+
+
+def test_the_measurements_of_the_readme_are_those_of_the_benchmarks():
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    results = [row for page in ("docs/benchmarks.md", "docs/internals/benchmarks.md")
+               for row in table_rows((ROOT / page).read_text(encoding="utf-8"))]
+    comparisons = table_rows(readme.partition("## Performance")[2].partition("\n## ")[0])[2:]
+    assert comparisons, "no comparison was found"
+    assert [name for name, ours, theirs, _ in comparisons if not any({ours, theirs} <= set(row) for row in results)] == []
+
+    def times(text):
+        return set(re.findall(r"[\d,.]+ ms", text))
+
+    pauses = " ".join(" ".join(row) for row in results if row[0].startswith("Pause of writes"))
+    quoted = times(readme.partition("\n## ")[0])
+    assert quoted and quoted <= times(pauses)
+
+
 def test_code_fences_close():
     errors = errors_of_all_pages(fence_errors)
     assert not errors, "\n".join(errors)
