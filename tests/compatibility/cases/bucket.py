@@ -27,7 +27,8 @@ def empty_bucket(directory):
     garage, file = Garage(directory / "garage"), directory / "store.properties"
     try:
         file.touch(0o600)
-        file.write_text(garage.settings())
+        # The programs that restore run at the time when the data was written, and Garage at today's.
+        file.write_text(garage.settings() + "correct.clock.skew=true\n")
         yield garage, lambda prefix: (f"s3://backups/{prefix}", "--store-config", file)
     finally:
         garage.stop()
