@@ -145,8 +145,6 @@ def test_every_api_needs_its_permissions(site):
     table = cases(create_topics(admin, "t", "other")[0])
     wait_for_coordinator(admin, "g")
     equal(errors(admin.ask("OffsetCommit", 9, group_id="g", topics=[{"name": "other", "partitions": [{}]}])), set())
-    eventually(lambda: not errors(admin.ask("Metadata", topics=[{"name": "__consumer_offsets"}])),
-               "the new cluster has enabled its features", DEADLINE_SECONDS)
     equal(served_apis(broker), {case[0] for case in table} | OPEN | FILTERED, "the served APIs and those of this test")
     for name in OPEN:
         check(not errors(connect(broker).ask(name, APIS[name].first)) & set(DENIALS.values()), f"{name} is open")

@@ -1,4 +1,7 @@
 """Brokers with an authorizer."""
+import contextlib
+
+from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.kafka_wire import Connection
 from tests.security import kafka_site
 
@@ -12,7 +15,17 @@ def settings(broker, more=None):
 
 
 def start(site, more=None, numbers=(1,)):
-    return kafka_site.start(site, lambda broker: settings(broker, more), numbers)
+    """A new cluster enables its features just after it begins to serve, and some ACLs need them."""
+    brokers = kafka_site.start(site, lambda broker: settings(broker, more), numbers)
+    for broker in brokers:
+        eventually(lambda broker=broker: _has_features(broker), f"{broker.name} has the cluster's features", DEADLINE_SECONDS)
+    return brokers
+
+
+def _has_features(broker):
+    with contextlib.closing(connect(broker)) as client:
+        response = client.ask("ApiVersions", 3, client_software_name="test", client_software_version="1")
+    return any(feature["name"] == "synod.acl.ranges" for feature in response.get("finalized_features", []))
 
 
 def connect(broker, user=None, **options):
