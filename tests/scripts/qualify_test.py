@@ -1,4 +1,6 @@
 """scripts/qualify.sh in a checkout whose checks only record that they ran."""
+import math
+import os
 import re
 import shutil
 import subprocess
@@ -8,6 +10,29 @@ from pathlib import Path
 
 from tests import ROOT
 from tests.harness.report import Report, equal
+
+
+def it_keeps_a_budget(root, qualify, commit):
+    budget = "--minutes", "120"
+    (root / "sim-does").write_text('case "$*" in *--links*) echo 7 seeds, 1 failed; exit 1;; esac')
+    code, calls, _ = qualify(*budget, "sim", "chaos", "fuzz", "mutants", "vm", "upgrade")
+
+    def minutes(program):
+        return [float(call.split("--minutes ")[1].split()[0]) for call in calls if call.startswith(program)]
+    cores = len(os.sched_getaffinity(0))
+    equal((code, minutes("chaos"), set(minutes("sim"))), (1, [24, 24], {48 / math.ceil(4 / cores)}), "the shares")
+    others = [re.sub(r"--seed \d+ ", "", call) for call in calls if not call.startswith(("sim", "chaos"))]
+    equal(others, [f"fuzz {24 * 60 // 2} one", "upgrade --from 0.1", "vm services", "vm --cuts 20 power-cuts", "mutants --since a"])
+
+    (root / "sim-does").unlink()
+    commit("broker/fix")
+    first = int(next(call for call in calls if "--links" in call).split()[-1])
+    code, again, _ = qualify(*budget, "sim-links")
+    equal((code, again[0], len(again)), (0, f"sim --links --seeds {first}..{first + 6}", 2), "the same seeds, and then new ones")
+    table = subprocess.run([root / "scripts/qualify.sh", "--status", *budget], capture_output=True, text=True, check=True).stdout
+    commits = dict(re.findall(r"^(\S+) +passed +(\w+)", table, re.MULTILINE))
+    equal([name for name in commits if commits[name] == commits["sim-links"]], ["sim-links"], "the other results keep their commit")
+    equal(qualify("--minutes", "soon"), (2, [], []))
 
 
 def it_resumes_until_the_product_changes(root):
@@ -21,15 +46,16 @@ def it_resumes_until_the_product_changes(root):
         for words in ["add", path], ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-m", "test"]:
             subprocess.run(["git", *words], cwd=root, capture_output=True, check=True)
 
-    for folder in "scripts", "broker", "tests/compatibility/releases/a":
+    for folder in "scripts", "broker", "tests/compatibility/releases/a", "tests/fuzz/corpus/one":
         (root / folder).mkdir(parents=True)
     (root / "tests/compatibility/releases/a/number").write_text("0.1")
     shutil.copy(ROOT / "scripts/qualify.sh", root / "scripts")
-    for name in "sim", "mutants":
+    for name in "sim", "mutants", "chaos", "fuzz", "vm", "upgrade":
         (root / f"scripts/{name}.sh").write_text(f'#!/bin/sh\necho {name} "$@" >>calls\ntest ! -e {name}-does || . ./{name}-does\n')
         (root / f"scripts/{name}.sh").chmod(0o755)
     subprocess.run(["git", "init"], cwd=root, capture_output=True, check=True)
     commit("broker/a")
+    subprocess.run(["git", "tag", "a"], cwd=root, check=True)
 
     (root / "mutants-does").write_text("exit 1")
     code, calls, results = qualify("sim-brokers", "mutants")
@@ -40,7 +66,8 @@ def it_resumes_until_the_product_changes(root):
     commit("README.md")
     equal(qualify("sim-brokers", "mutants"), (0, ["mutants"], ["passed"] * 5))
     commit("broker/b")
-    equal(qualify("--status", "mutants"), (1, [], ["not run"]))
+    equal(qualify("--status", "mutants"), (1, [], ["passed"]), "a check that is named needs the current product")
+    equal(qualify("--status", "sim-links"), (1, [], ["not run"]))
     for mistake in "--status", "sim-broekrs":
         equal(qualify("mutants", mistake), (2, [], []), "a word that names no check")
 
@@ -52,6 +79,7 @@ def it_resumes_until_the_product_changes(root):
     equal((code, again[:1], len(set(again)), results), (0, calls, 2, ["passed"]), "the seeds of a failure are repeated, and then new ones")
     equal([log.read_text() for log in root.glob("run/qualify/*/sim-links.failures")], ["3 passed, 0 failed, 1 skipped\n"])
 
+    it_keeps_a_budget(root, qualify, commit)
     (root / "mutants-does").write_text("touch broker/c")
     equal(qualify("mutants")[1:], (["mutants"], []), "a change during a check")
     equal(qualify("mutants"), (2, [], []))

@@ -210,12 +210,19 @@ def main():
     parser.add_argument("--seeds", type=int, default=2000)
     parser.add_argument("--first-seed", type=int, default=1)
     parser.add_argument("--sample", type=int)
+    parser.add_argument("--since")
     parser.add_argument("words", nargs="*")
     given = parser.parse_intermixed_args()
     mutants = [mutant for mutant in read_mutants(os.path.join(given.root, "tests", "sim", "mutants.txt"))
                if not given.words or any(word in mutant.name for word in given.words)]
     if not mutants:
         parser.error("no mutant has one of these words in its name")
+    if given.since:
+        old = subprocess.run(["git", "-C", given.root, "show", f"{given.since}:tests/sim/mutants.txt"], capture_output=True, text=True,
+                             check=False)
+        if old.returncode != 0:
+            parser.error(f"--since {given.since}: {old.stderr.strip()}")
+        mutants = [mutant for mutant in mutants if f"mutant {mutant.name}" not in old.stdout.splitlines()]
     if given.sample is not None and 0 < given.sample < len(mutants):
         mutants = [mutants[index * len(mutants) // given.sample] for index in range(given.sample)]
     count = collections.Counter()
