@@ -1,7 +1,8 @@
 """Small stored clusters, each in a state that the main one does not reach: releases/COMMIT/NAME.tar.xz for each module in cases/.
 
 A case has:
-    SINCE                                       the first release that can write it; every later one must have it
+    SINCE                                       the first release that can write it; every later one must have it. Until it is recorded,
+                                                the current programs write the case for each test run
     SERVERS, BROKERS, SETTINGS, BROKER_SETTINGS the cluster to start
     write(release, cluster)                     brings it into that state and stops it; returns what to expect, as JSON values
     compare(test, release, cluster, expected)   checks the unpacked cluster with the current programs
@@ -29,6 +30,7 @@ from tests.compatibility.cases import (
     secured,
     set_aside,
     settings,
+    share_group,
     topic_backup,
     transactions,
     write_ahead_log,
@@ -38,10 +40,11 @@ from tests.compatibility.harness import Cluster
 CASES = {case.__name__.rpartition(".")[2]: case for case in (
     membership, restored, migrated, backup, secured, maintenance, recovering,
     transactions, consumer_group, log_directories, settings, absent_broker,
-    write_ahead_log, link, kept_topic, set_aside, topic_backup, bucket)}
+    write_ahead_log, link, kept_topic, set_aside, topic_backup, bucket, share_group)}
 
 
-def record(release, name, directory):
+def record(release, name, directory, archives=None):
+    """Writes NAME.tar.xz into `archives`, by default the release's directory."""
     case = CASES[name]
     cluster = Cluster(directory, stored_cluster.BASE_PORT, case.SERVERS, case.BROKERS, {**stored_cluster.SETTINGS, **case.SETTINGS},
                       case.BROKER_SETTINGS)
@@ -51,7 +54,7 @@ def record(release, name, directory):
     finally:
         cluster.down()
     (directory / "expected.json").write_text(json.dumps(expected, indent=1, sort_keys=True))
-    stored_files.pack(directory, release / f"{name}.tar.xz")
+    stored_files.pack(directory, (archives or release) / f"{name}.tar.xz")
 
 
 def unpack(release, name, directory):

@@ -31,7 +31,7 @@ from pathlib import Path
 
 from tests.compatibility import stored_cases, stored_cluster, stored_topics, stored_znodes
 from tests.compatibility.cases import bucket
-from tests.compatibility.harness import HOUR, Report, Scratch, check, equal, fails, releases, wall_clock
+from tests.compatibility.harness import HOUR, Report, Scratch, check, equal, fails, number, releases, wall_clock
 from tests.compatibility.kafka_client import Kafka, batch
 
 YEAR = 365 * 24 * HOUR
@@ -160,6 +160,12 @@ def main():
                 scenario(named(f"{release.name} {scenario.__name__}"), release, cluster, expected, now)
     for name, case in stored_cases.CASES.items():
         if case is bucket:  # it needs Garage; stored_bucket_test.py checks it
+            continue
+        if number(newest := releases()[-1]) < case.SINCE:
+            stored_cases.record(newest, name, Path(scratch.path) / "unreleased" / name, Path(scratch.path))
+            cluster, expected = stored_cases.unpack(Path(scratch.path), name, Path(scratch.path) / name)
+            with wall_clock(sys.argv[1], cluster, expected["written_at"] + HOUR):
+                case.compare(named(f"unreleased {name}"), newest, cluster, expected)
             continue
         runs = [(release, name, case.compare) for release in having(name, case.SINCE)]
         if hasattr(case, "damaged"):
