@@ -94,5 +94,35 @@ INSTANTIATE_TEST_SUITE_P(Copies, FlippedHeader,
                                                               HeaderCopy::kCheckpoint),
                                             ::testing::Bool()));
 
+// Recovery would take such a batch for one with a flipped epoch, and truncate it.
+TEST(UnjournaledEpoch, B33ASyncedBatchIsNotReportedBeforeTheJournalHasItsEpoch) {
+  ReplicaCluster cluster;
+  cluster.CreateTopic("t", {1, 2, 3});
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.State().has_value() && cluster.State()->isr.size() == 3; }));
+  cluster.Run(absl::Milliseconds(50));
+  const auto first = cluster.Send("first");
+  ASSERT_TRUE(cluster.RunUntil([&] { return first->acknowledged(); }));
+  cluster.Run(absl::Milliseconds(50));
+
+  cluster.at(3).syncs.Hold();
+  cluster.Crash(1);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.State()->leader == BrokerId(2); }));
+  cluster.Run(absl::Milliseconds(50));
+  const auto second = cluster.Send("second");
+  log::PartitionLog& log = *cluster.Replica(3)->log();
+  ASSERT_TRUE(cluster.RunUntil([&] { return log.end_offset() == 2; }));
+  // As a sync does that was queued before the append.
+  const auto work = log.BeginSync();
+  ASSERT_TRUE(work.ok() && log.FinishSync(*work).ok());
+  ASSERT_EQ(log.synced_offset(), 2);
+  EXPECT_EQ(cluster.Replica(3)->own_offset(), 1);
+  cluster.Run(absl::Milliseconds(100));
+  EXPECT_FALSE(second->answered);
+
+  cluster.at(3).syncs.Release();
+  EXPECT_TRUE(cluster.RunUntil([&] { return second->acknowledged(); }));
+  EXPECT_EQ(cluster.Replica(3)->own_offset(), 2);
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
