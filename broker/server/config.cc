@@ -14,6 +14,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "broker/cluster/topic_config.h"
+#include "broker/model/setting_units.h"
 #include "broker/server/config_admin.h"
 #include "broker/server/config_auth_file.h"
 #include "broker/server/config_authorizer.h"
@@ -65,7 +66,9 @@ class Parser {
         const std::string shown = runtime::RedactedValue({runtime::kOverrideLine, text, text});
         return absl::InvalidArgumentError(absl::StrCat("--override ", shown, ": must be KEY=VALUE"));
       }
-      const Property property{runtime::kOverrideLine, text.substr(0, equals), text.substr(equals + 1)};
+      Property property{runtime::kOverrideLine, text.substr(0, equals), text.substr(equals + 1)};
+      // A wrong unit is left to the key's own check, which an unknown key does not have.
+      property.value = WithoutUnit(property.key, property.value).value_or(property.value);
       raw_.given[property.key] = property;
     }
     return absl::OkStatus();

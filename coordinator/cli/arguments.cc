@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/other_tools.h"
 
@@ -56,6 +57,15 @@ std::string RestoreValue(const std::string& type, std::string* text) {
   const auto not_a = [text](const char* what) { return absl::StrCat("\"", *text, "\" is not ", what); };
   if (type.starts_with("INT") && !NormalizeInteger<int64_t>(text)) return not_a("a 64-bit integer");
   if (type.starts_with("UINT") && !NormalizeInteger<uint64_t>(text)) return not_a("a non-negative 64-bit integer");
+  if (type.starts_with("SIZE")) {
+    if (const std::optional<int64_t> bytes = ParseSize(*text)) *text = absl::StrCat(*bytes);
+    if (!NormalizeInteger<int64_t>(text)) return not_a("a size such as 4096, 10GB or 1.5G");
+  }
+  if (type.starts_with("SECONDS")) {
+    const std::optional<absl::Duration> time = ParseDuration(*text);
+    if (!time.has_value()) return not_a("a number of seconds, or a duration such as 2m");
+    *text = std::to_string(absl::ToDoubleSeconds(*time));
+  }
   double real = 0;
   if (type.starts_with("FLOAT") && !(absl::SimpleAtod(*text, &real) && std::isfinite(real))) return not_a("a number");
   return "";

@@ -50,20 +50,6 @@ std::string HumanBytes(uint64_t bytes) {
   return unit == 0 ? absl::StrCat(bytes, " B") : absl::StrFormat("%.1f %s", value, kUnits[unit]);
 }
 
-std::optional<int64_t> ParseByteRate(const std::string& text) {
-  const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
-  const std::string unit = absl::AsciiStrToUpper(text.substr(digits));
-  int64_t number = 0;
-  if (!absl::SimpleAtoi(text.substr(0, digits), &number)) return std::nullopt;
-  if (unit.empty()) return number;
-  int shift = 0;
-  for (const std::string prefix : {"K", "M", "G", "T"}) {
-    shift += 10;
-    if ((unit == prefix || unit == prefix + "IB") && number <= INT64_MAX >> shift) return number << shift;
-  }
-  return std::nullopt;
-}
-
 std::optional<int64_t> ParseSessionId(const std::string& text) {
   uint64_t bits = 0;
   const bool read = text.starts_with("0x") ? absl::SimpleHexAtoi(text, &bits) : absl::SimpleAtoi(text, &bits);

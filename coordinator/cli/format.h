@@ -16,8 +16,6 @@ std::string ToHex(std::string_view bytes);
 std::optional<std::string> FromHex(std::string_view hex);
 // 1536 -> "1.5 KiB".
 std::string HumanBytes(uint64_t bytes);
-// "1000", "512K", "50MiB".
-std::optional<int64_t> ParseByteRate(const std::string& text);
 // Decimal, or "0x" and hexadecimal. Zero is no session.
 std::optional<int64_t> ParseSessionId(const std::string& text);
 // "2026-11-22 20:49:29.123 UTC".

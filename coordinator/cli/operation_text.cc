@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"
 
@@ -111,26 +112,8 @@ std::optional<client::CreateMode> ModeOf(bool ephemeral, bool sequential, bool c
 }
 
 std::optional<absl::Duration> ParseTime(const std::string& text) {
-  double seconds = 0;
-  absl::Duration out;
-  if (absl::SimpleAtod(text, &seconds)) {
-    out = absl::Seconds(seconds);
-  } else {
-    // Abseil knows no unit above the hour.
-    absl::string_view rest = text;
-    for (const auto& [unit, hours] : {std::pair('w', 7 * 24), std::pair('d', 24)}) {
-      const size_t at = rest.find_first_not_of("0123456789.");
-      double count = 0;
-      if (at == absl::string_view::npos || rest[at] != unit || !absl::SimpleAtod(rest.substr(0, at), &count)) continue;
-      out += absl::Hours(hours) * count;
-      rest.remove_prefix(at + 1);
-    }
-    absl::Duration smaller;
-    if (!rest.empty() && (!absl::ParseDuration(rest, &smaller) || smaller < absl::ZeroDuration())) return std::nullopt;
-    out += smaller;
-  }
-  if (out <= absl::ZeroDuration() || out == absl::InfiniteDuration()) return std::nullopt;
-  return out;
+  const std::optional<absl::Duration> time = ParseDuration(text);
+  return time == absl::ZeroDuration() ? std::nullopt : time;
 }
 
 std::string NotATime(const std::string& text) {

@@ -30,7 +30,7 @@ std::string_view OperationName(client::Operation::Kind kind);
 
 // Of the flags -e -s --container --ttl; nullopt: no such kind of node.
 std::optional<client::CreateMode> ModeOf(bool ephemeral, bool sequential, bool container, bool ttl);
-// "5" is seconds, as is "5s"; "500ms", "1h30m" and "2w3d" work too. nullopt: no time, or not above zero.
+// ParseDuration, for where zero makes no sense.
 std::optional<absl::Duration> ParseTime(const std::string& text);
 // The message for a text that ParseTime refuses.
 std::string NotATime(const std::string& text);

@@ -167,7 +167,7 @@ def a_refusal_changes_nothing(site):
         said(offline(server, "--restore", path, code=1), path, "Nothing was changed")
     said(offline(server, "--restore", backup, "--to-zxid", 1, code=1), "archive directory")
     said(offline(server, "--restore", backup, "--counter-gap", 2**31 - 1, code=1), "the largest gap that fits", "--counter-gap")
-    for option, value in (("--to-zxid", "-1"), ("--to-time", "2026-03-01 14:30"), ("--counter-gap", 2**31), ("--fence-wait", "5"),
+    for option, value in (("--to-zxid", "-1"), ("--to-time", "2026-03-01 25:30"), ("--counter-gap", 2**31), ("--fence-wait", "2d"),
                           ("--min-zxid", 2**56)):
         said(offline(server, "--restore", backup, f"{option}={value}", code=2), option)
     said(offline(server, "--restore", backup, "--dry-run"), "would:", "Nothing was changed")
@@ -247,7 +247,7 @@ def an_archive_restores_to_a_zxid_or_a_time(site):
     before = contents(server.data)
     said(offline(server, "--restore", archive, "--to-zxid", 10**6, code=1), "it ends at zxid")
     said(offline(server, "--restore", archive, "--to-time", "2200-01-01T00:00:00Z", code=1), "complete only up to")
-    for target in (("--to-zxid", 1), ("--to-time", "2001-01-01T00:00:00Z")):
+    for target in (("--to-zxid", 1), ("--to-time", "2001-01-01 00:00:00.000 UTC"), ("--to-time", "-2w")):
         said(offline(server, "--restore", archive, *target, code=1), archive)
     damaged = shutil.copytree(archive, archive + "-damaged")
     [log] = glob.glob(os.path.join(damaged, "*.log"))

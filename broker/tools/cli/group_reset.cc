@@ -6,10 +6,12 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/kafka_groups.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
@@ -171,11 +173,13 @@ void AddResetOffsets(CLI::App& group, Environment& env, Run& run) {
   verb->add_option_function<std::string>(
           "--to-datetime",
           [o](const std::string& text) {
-            o->targets.push_back({Kind::kTime, ParseMoment(text).value_or(0)});
+            o->targets.push_back({Kind::kTime, ParseMoment(text, absl::Now()).value_or(0)});
           },
-          "Reset to the first record at or after this time, such as 2026-12-19T08:30 (default zone: UTC)")
+          "Reset to the first record at or after this time, such as 2026-12-19T08:30 (default zone: UTC) or -2h")
       ->check([](const std::string& text) {
-        return ParseMoment(text).has_value() ? "" : "expected a time such as 2026-12-19T08:30:00, got " + text;
+        return ParseMoment(text, absl::Now()).has_value()
+                   ? ""
+                   : "expected a time such as 2026-12-19T08:30:00 or -2h, got " + text;
       });
   verb->add_flag("--share", o->share, "If the group does not exist, create a share group with these start offsets");
   verb->add_flag("--execute", o->execute, "Apply the new offsets; without it, they are only printed (dry run)");

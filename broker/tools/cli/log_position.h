@@ -24,13 +24,9 @@ struct LogPosition {
   int64_t value = 0;
 };
 
-// "beginning", "earliest", "start" or "oldest"; "end", "latest" or "newest"; "17"; "-10" (the last ten); a moment; or,
-// if `now` is given, "-1h" or "@-1h" (that long before it). InvalidArgument: none of these.
+// "beginning", "earliest", "start" or "oldest"; "end", "latest" or "newest"; "17"; "-10" (the last ten); or what
+// ParseMoment accepts. InvalidArgument: none of these.
 absl::StatusOr<LogPosition> ParseLogPosition(const std::string& text, std::optional<absl::Time> now = std::nullopt);
-// ms since 1970 of "2026-12-19", "2026-12-19T08:30", "...:15.250", with "Z" or "+01:00" behind, or with a space for the
-// T; UTC unless it says otherwise. Also a Unix time: 13 digits or kcat's "s@N" in ms, or rpk's "@N", which is in
-// seconds if it has at most 10 digits. Never negative. nullopt: none of these.
-std::optional<int64_t> ParseMoment(std::string_view text);
 
 // One partition's log.
 struct LogRange {

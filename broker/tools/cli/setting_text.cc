@@ -2,49 +2,26 @@
 
 #include <cstdint>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/model/setting_units.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
-#include "coordinator/cli/operation_text.h"
 
 namespace synod::cli {
 namespace {
 
-bool IsInMilliseconds(const std::string& name) { return name.ends_with(".ms"); }
-bool IsRateInBytes(const std::string& name) {
-  return name.ends_with(".throttled.rate") || name.ends_with(".bytes.per.second");
-}
-bool IsInBytes(const std::string& name) { return name.ends_with(".bytes") || IsRateInBytes(name); }
-
-absl::StatusOr<std::string> WithoutUnit(const std::string& name, const std::string& value) {
-  // The brokers judge all else.
-  if (value.empty() || !absl::ascii_isalpha(value.back())) return value;
-  const auto wrong = [&](const char* advice) {
-    return absl::InvalidArgumentError(absl::StrCat(name, "=", value, " is not ", advice));
-  };
-  if (IsInMilliseconds(name)) {
-    const std::optional<absl::Duration> time = ParseTime(value);
-    const int64_t ms = time.has_value() ? absl::ToInt64Milliseconds(*time) : 0;
-    if (time != absl::Milliseconds(ms))
-      return wrong("a duration; give milliseconds, or one such as 90s, 15m, 12h or 7d");
-    return absl::StrCat(ms);
-  }
-  if (!IsInBytes(name)) return value;
-  const std::optional<int64_t> bytes = ParseByteRate(value);
-  if (!bytes.has_value()) return wrong("a size; give bytes, or a whole number with K, M, G or T (powers of 1,024)");
-  return absl::StrCat(*bytes);
-}
+using broker::SettingUnit;
 
 // Empty if a unit adds nothing.
 std::string WithUnit(const std::string& name, const std::string& value) {
   int64_t number = 0;
   if (!absl::SimpleAtoi(value, &number) || number == INT64_MAX) return "";
-  if (IsInBytes(name) && number >= 1024)
-    return HumanBytes(static_cast<uint64_t>(number)) + (IsRateInBytes(name) ? "/s" : "");
-  if (!IsInMilliseconds(name) || number < 1000) return "";
+  const SettingUnit unit = broker::UnitOfSetting(name);
+  if ((unit == SettingUnit::kBytes || unit == SettingUnit::kBytesPerSecond) && number >= 1024)
+    return HumanBytes(static_cast<uint64_t>(number)) + (unit == SettingUnit::kBytes ? "" : "/s");
+  if (unit != SettingUnit::kMilliseconds || number < 1000) return "";
   const int64_t days = number / 86'400'000;
   const absl::Duration rest = absl::Milliseconds(number % 86'400'000);
   return (days > 0 ? absl::StrCat(days, "d") : "") + (rest > absl::ZeroDuration() ? absl::FormatDuration(rest) : "");
@@ -59,7 +36,7 @@ absl::StatusOr<kafka::SettingValues> ParseSettings(const std::vector<std::string
     if (equals == 0 || equals == std::string::npos)
       return absl::InvalidArgumentError("--config must be NAME=VALUE, such as retention.ms=7d, got \"" + text + "\"");
     const std::string name = text.substr(0, equals);
-    SYNOD_ASSIGN_OR_RETURN(settings[name], WithoutUnit(name, text.substr(equals + 1)));
+    SYNOD_ASSIGN_OR_RETURN(settings[name], broker::WithoutUnit(name, text.substr(equals + 1)));
   }
   return settings;
 }
@@ -83,8 +60,9 @@ std::vector<std::string> BareNumbersExplained(const std::vector<std::string>& te
     std::string meaning = WithUnit(name, value);
     int32_t number = 0;
     if (meaning.empty() && absl::StrContains(name, "retention.") && absl::SimpleAtoi(value, &number) && number > 0) {
-      if (IsInMilliseconds(name)) meaning = absl::StrCat(number, "ms; for days, write ", number, "d");
-      if (IsInBytes(name)) meaning = absl::StrCat(number, " B; for gibibytes, write ", number, "G");
+      const SettingUnit unit = broker::UnitOfSetting(name);
+      if (unit == SettingUnit::kMilliseconds) meaning = absl::StrCat(number, "ms; for days, write ", number, "d");
+      if (unit == SettingUnit::kBytes) meaning = absl::StrCat(number, " B; for gibibytes, write ", number, "G");
     }
     if (!meaning.empty()) lines.push_back(absl::StrCat(text, " is ", meaning));
   }

@@ -16,6 +16,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/user_store.h"
 #include "coordinator/base/secret.h"
+#include "coordinator/base/units.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"

@@ -279,11 +279,15 @@ void AddBench(CLI::App& app, Environment& env, Run& run) {
       ->check(CLI::Range(1, 10000));
   verb->add_option("--outstanding", o->plan.outstanding, "Requests in flight per session (default 64)")
       ->check(CLI::Range(1, 100000));
-  verb->add_option("--size", o->plan.size, "Data size in bytes (default 100)")->check(CLI::Range(0, 1000000));
+  verb->add_option("--size", o->plan.size, "Data size in bytes (default 100)")
+      ->type_name("SIZE")
+      ->check(CLI::Range(0, 1000000));
   verb->add_option("--nodes", o->plan.nodes, "Znodes per session (default 64)")->check(CLI::Range(1, 1000));
   verb->add_option("--seconds", o->seconds, "Duration of the measurement in seconds (default 10)")
+      ->type_name("SECONDS")
       ->check(CLI::Range(0.1, 86400.0));
   verb->add_option("--warmup", o->warmup_seconds, "Seconds of load before the measurement starts (default 1)")
+      ->type_name("SECONDS")
       ->check(CLI::Range(0.0, 3600.0));
   verb->add_option("--threads", o->plan.threads, "Threads of the load generator (default 1)")->check(CLI::Range(1, 64));
   verb->add_flag("--keep", o->keep, "Do not delete the znodes under /synod-bench-... afterwards");

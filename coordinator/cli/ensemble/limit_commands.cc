@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/access/tenant_limits.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/ensemble/inspection_client.h"
 #include "coordinator/cli/ensemble/top_report.h"

@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/synchronization/notification.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -46,7 +47,7 @@ struct Times {
 bool FillTimes(Environment& env, const HoldOptions& o, Times* out) {
   const auto parse = [&](const char* name, const std::string& text, absl::Duration* time) {
     if (text.empty()) return true;
-    const auto parsed = text == "0" ? absl::ZeroDuration() : ParseTime(text);
+    const auto parsed = ParseDuration(text);
     if (!parsed.has_value()) env.UsageError(absl::StrCat(name, ": ", NotATime(text)));
     if (parsed.has_value()) *time = *parsed;
     return parsed.has_value();

@@ -160,10 +160,7 @@ void AddQuota(CLI::App& app, Environment& env, Run& run) {
   CLI::App* set = add("set", "Set the given limits and keep the others", &Set);
   const auto limit = [&](const char* name, const std::string& help, int64_t* value, bool* given) {
     set->add_option(name, *value, help + "; -1 removes it")
-        ->transform([in_bytes = help.find("bytes") != std::string::npos](const std::string& text) {
-          const std::optional<int64_t> bytes = in_bytes ? ParseByteRate(text) : std::nullopt;
-          return bytes.has_value() ? std::to_string(*bytes) : text;
-        })
+        ->type_name(help.find("bytes") == std::string::npos ? "INT" : "SIZE")
         ->check(CLI::Range(int64_t{-1}, INT64_MAX))
         ->each([given](const std::string&) { *given = true; });
   };

@@ -276,7 +276,8 @@ runtime::Mode RestoreMode() {
   return {"--restore BACKUP [--to-zxid ZXID | --to-time TIME] [--clone] [OPTION...] FILE",
           "Found a new ensemble from a backup file or an archive directory. Run it on one stopped coordinator; the\n"
           "others join with empty data directories. Old data is moved aside. Upgrade the brokers first.\n"
-          "--to-zxid and --to-time (RFC 3339) stop the replay of an archive. --clone makes an unrelated copy.\n"
+          "--to-zxid and --to-time (such as 2026-03-01T14:30:00Z or -2h; UTC unless it has a zone) stop the\n"
+          "replay of an archive. --clone makes an unrelated copy.\n"
           "OPTION is one of:\n"
           "  --dry-run              verify and print the plan, but change nothing\n"
           "  --old-servers-stopped  confirm that the old coordinators are shut down, if FILE has other voters\n"

@@ -5,8 +5,10 @@
 #include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/units.h"
 #include "coordinator/state/statemachine/clock_floor.h"
 
 namespace synod::server {
@@ -48,12 +50,9 @@ absl::Status ParseRestoreTarget(const runtime::Arguments& arguments, RestoreOpti
     options->to_zxid = Zxid(zxid);
   }
   if (arguments.Has("--to-time")) {
-    absl::Time time;
-    if (!absl::ParseTime(absl::RFC3339_full, arguments.Value("--to-time"), &time, nullptr) ||
-        time == absl::InfiniteFuture() || time == absl::InfinitePast()) {
-      return BadOptionValue(arguments, "--to-time", "a time with a zone, such as 2026-03-01T14:30:00Z or ...+01:00");
-    }
-    options->to_time_ms = absl::ToUnixMillis(time);
+    options->to_time_ms = ParseMoment(arguments.Value("--to-time"), absl::Now());
+    if (!options->to_time_ms.has_value())
+      return BadOptionValue(arguments, "--to-time", "a time such as 2026-03-01T14:30:00Z or -2h");
   }
   return absl::OkStatus();
 }
@@ -88,12 +87,9 @@ absl::StatusOr<RestoreOptions> ParseRestoreOptions(const runtime::Arguments& arg
     options.counter_gap = static_cast<uint32_t>(gap);
   }
   if (arguments.Has("--fence-wait")) {
-    absl::Duration wait;
-    if (!absl::ParseDuration(arguments.Value("--fence-wait"), &wait) || wait < absl::ZeroDuration() ||
-        wait > absl::Hours(24)) {
+    options.fence_wait = ParseDuration(arguments.Value("--fence-wait"));
+    if (!options.fence_wait.has_value() || *options.fence_wait > absl::Hours(24))
       return BadOptionValue(arguments, "--fence-wait", "a duration of at most 24h, such as 0, 30s or 2m");
-    }
-    options.fence_wait = wait;
   }
   return options;
 }

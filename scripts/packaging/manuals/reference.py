@@ -34,7 +34,7 @@ def row(entry: Entry) -> tuple[str, str]:
     """Turns the annotations in a CLI11 term, such as `--page UINT:INT in [1 - 9] Excludes: --recursive`, into sentences."""
     names, _, details = entry.term.partition(" ")
     term = names.replace(",", ", ")
-    value = re.match(r"TEXT:(TIME)|(TEXT|U?INT|FLOAT|ENUM)", details)
+    value = re.match(r"TEXT:(TIME)|(SIZE|SECONDS|TEXT|U?INT|FLOAT|ENUM)", details)
     if value and names.startswith("-"):
         term += " " + {"UINT": "INT", "FLOAT": "NUMBER", "ENUM": "NAME"}.get(value[0], value[1] or value[0])
     sentences = [entry.description.rstrip(".")]

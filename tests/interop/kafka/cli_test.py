@@ -166,7 +166,7 @@ def a_group_is_described_and_moved(_, tool):
     equal(tool.ok("consume", "jobs", "--group", "crew", "--until-end"), "a8\na9\n", "what is read again")
     tool.ok("produce", "jobs", "b5", "-p", "1")
     equal(tool.ok("consume", "jobs", "--group", "crew", "--until-end", "-p", "1"), "b5\n", "one partition, from where the group is")
-    tool.ok("group", "reset-offsets", "crew", "--to-datetime", "2001-01-01", "--execute")
+    tool.ok("group", "reset-offsets", "crew", "--to-datetime", "-2h", "--execute")
     equal(committed(), {("jobs", 0): (0, 10), ("jobs", 1): (0, 6)}, "after --to-datetime")
     tool.ok("group", "reset-offsets", "crew", "--to-latest", "--execute")
     equal(committed(), {("jobs", 0): (10, 0), ("jobs", 1): (6, 0)}, "after --to-latest")

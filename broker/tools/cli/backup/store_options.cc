@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "broker/tools/cli/log_position.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/progress.h"
 
@@ -18,10 +18,8 @@ CLI::Option* StoreOptions::AddTo(CLI::App* verb) {
   AddFileOptions(verb);
   const auto parse = [this](std::string& text) -> std::string {
     if (to_time_ms = ParseMoment(text); to_time_ms.has_value()) return "";
-    const absl::StatusOr<LogPosition> position = ParseLogPosition(text, absl::Now());
-    if (!position.ok() || position->kind != LogPosition::Kind::kTime)
-      return "\"" + text + "\" is not a time such as 2026-03-01T14:30:00Z or -2h";
-    to_time_ms = position->value;
+    to_time_ms = ParseMoment(text, absl::Now());
+    if (!to_time_ms.has_value()) return "\"" + text + "\" is not a time such as 2026-03-01T14:30:00Z or -2h";
     relative_time = text;
     return "";
   };

@@ -10,6 +10,7 @@
 #include "broker/tools/cli/links/fence.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/client/call.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/progress.h"
 

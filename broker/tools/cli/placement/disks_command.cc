@@ -15,6 +15,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/placement/disk_plan.h"
 #include "broker/tools/client/configs.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"

@@ -13,6 +13,7 @@
 #include "broker/tools/cli/kafka_security.h"
 #include "broker/tools/cli/placement/reassignment_run.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"

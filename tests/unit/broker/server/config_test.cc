@@ -39,6 +39,14 @@ std::string ErrorOf(const std::string& more, const std::vector<std::string>& ove
 
 // ---- the file ----
 
+TEST(BrokerConfig, OnlyAnOverrideTakesAUnit) {
+  const absl::StatusOr<BrokerConfig> config = Parse("", {"group.initial.rebalance.delay.ms=1.5s", "unknown.ms=soon"});
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_EQ(config->options.group_initial_rebalance_delay, absl::Milliseconds(1500));
+  EXPECT_THAT(ErrorOf("", {"group.initial.rebalance.delay.ms=1G"}), HasSubstr("delay.ms=1G"));
+  EXPECT_THAT(ErrorOf("group.initial.rebalance.delay.ms=1.5s\n"), HasSubstr("delay.ms=1.5s"));
+}
+
 TEST(BrokerConfig, TheStockFileOfKafkaWorks) {
   absl::StatusOr<BrokerConfig> config = ParseConfig(R"(
 broker.id=0

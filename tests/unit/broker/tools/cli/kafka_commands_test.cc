@@ -5,6 +5,7 @@
 
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/log_position.h"
+#include "coordinator/base/units.h"
 #include "tests/support/loopback_server.h"
 #include "tests/unit/coordinator/cli/cli_fixture.h"
 // Needs rdkafka.h before it.

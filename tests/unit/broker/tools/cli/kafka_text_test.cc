@@ -11,6 +11,7 @@
 #include "broker/tools/cli/log_position.h"
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/cli/setting_text.h"
+#include "coordinator/base/units.h"
 
 namespace synod::cli {
 namespace {
