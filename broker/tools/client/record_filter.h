@@ -9,7 +9,8 @@
 
 namespace synod::kafka {
 
-// A record must meet all conditions that are set. They compare bytes, and a null key or value meets none.
+// A record must meet all conditions that are set. They compare bytes, and a null key or value meets none. In a key or
+// value that begins like JSON, with `{`, `[` or `"`, they also compare the text for which its escapes stand.
 struct RecordFilter {
   std::optional<std::string> key, value;  // a part of it
   std::optional<std::string> header;      // NAME, or NAME=TEXT for a part of that header's value
@@ -34,14 +35,30 @@ class RecordMatcher {
   bool Finish();
 
  private:
-  // Whether `wanted` ends in this piece of the current field.
-  bool Finds(const std::string& wanted, bool whole, int64_t size, std::string_view piece);
+  struct Wanted {
+    explicit Wanted(std::string text);
 
-  RecordFilter filter_;  // `header` is only the name
-  std::optional<std::string> header_value_;
+    std::string typed, unescaped;
+  };
+  // What is kept of the current field's earlier pieces.
+  struct Scan {
+    int64_t bytes = 0;
+    std::optional<bool> is_json;  // nullopt: only white space so far
+    std::string escaped;          // an escape that may continue in the next piece
+    // For the three comparisons; at most one byte longer than the text that is wanted.
+    std::string stored_tail, typed_tail, unescaped_tail;
+    bool text_found = false;
+  };
+
+  // Whether the current field is known to match after this piece.
+  bool Finds(const Wanted& wanted, std::string_view piece, bool last);
+
+  bool exact_;
+  std::optional<std::string> header_name_;
+  std::optional<Wanted> key_, value_, header_value_;
 
   std::optional<size_t> field_;
-  std::string tail_;                    // of the field's earlier pieces; shorter than the text that is wanted
+  Scan scan_;
   std::optional<size_t> named_header_;  // the name field that has matched last
   bool key_found_ = false, value_found_ = false, header_found_ = false;
 };

@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "coordinator/base/random.h"
@@ -58,6 +59,52 @@ TEST(RecordMatcher, FindsTheSameRecordsHoweverTheirFieldsAreCut) {
     }
   }
   EXPECT_GT(matches, 2000);
+}
+
+// The same for the key, the value and a header's value, in pieces of any size.
+void ExpectSearch(const std::string& field, const std::string& wanted, bool exact, bool found) {
+  const std::pair<size_t, RecordFilter> searches[] = {{kKeyField, {wanted, {}, {}, exact}},
+                                                      {kValueField, {{}, wanted, {}, exact}},
+                                                      {HeaderValueField(0), {{}, {}, "h=" + wanted, exact}}};
+  for (const auto& [number, filter] : searches) {
+    RecordMatcher matcher(filter);
+    for (const size_t size : {size_t{1}, size_t{2}, size_t{5}, size_t{13}, field.size()}) {
+      if (filter.header) matcher.Add(HeaderNameField(0), 1, "h");
+      for (size_t at = 0; at < field.size(); at += size) matcher.Add(number, std::ssize(field), field.substr(at, size));
+      EXPECT_EQ(matcher.Finish(), found) << wanted << " in " << field.substr(0, 100) << ", in pieces of " << size;
+    }
+  }
+}
+
+TEST(RecordMatcher, FindsTheTextOfJsonHoweverEitherSideEscapesIt) {
+  const std::vector<std::vector<std::string>> spellings = {{"Köln", "K\\u00f6ln", "\\u004b\\u00F6ln"},
+                                                           {"5 €", "5 \\u20ac"},
+                                                           {"😀", "\\ud83d\\ude00", "\\uD83D\\uDE00"},
+                                                           {"a/b", "a\\/b", "a\\u002fb"},
+                                                           {"<b>", "\\u003cb\\u003e"},
+                                                           {"a\\\"b\\n", "a\\u0022b\\u000a"}};
+  for (const auto& same : spellings) {
+    for (const std::string& stored : same) {
+      for (const std::string& typed : same) {
+        ExpectSearch(" \n{\"a\": \"" + stored + "\"}", typed, /*exact=*/false, true);
+        ExpectSearch("[\"" + stored + "\"]", typed + "x", /*exact=*/false, false);
+        ExpectSearch('"' + stored + '"', '"' + typed + '"', /*exact=*/true, true);
+        ExpectSearch('"' + stored + "\" ", '"' + typed + '"', /*exact=*/true, false);
+      }
+    }
+  }
+  ExpectSearch(R"(["C:\\new"])", R"(C:\new)", /*exact=*/false, true);
+  ExpectSearch(R"(["say \"hi\""])", R"(say "hi")", /*exact=*/false, true);
+  ExpectSearch("[\"" + std::string((64 << 10) - 6, 'x') + "K\\u00f6ln\"]", "xKöln", /*exact=*/false, true);
+}
+
+TEST(RecordMatcher, TakesOnlyEscapesOfJsonForText) {
+  ExpectSearch("K\\u00f6ln", "Köln", /*exact=*/false, false);
+  ExpectSearch("Köln", "K\\u00f6ln", /*exact=*/false, false);
+  ExpectSearch("\n\nplain", "\\n", /*exact=*/false, false);
+  ExpectSearch("[\"K\\\\u00f6ln\"]", "Köln", /*exact=*/false, false);
+  for (const std::string broken : {"\\ud83d", "\\ude00\\ud83d", "\\u00g6", "\\u-0f6", "\\u00", "\\x", "\\"})
+    ExpectSearch("\"\\u00f6" + broken, "\"ö" + broken, /*exact=*/true, true);
 }
 
 }  // namespace
