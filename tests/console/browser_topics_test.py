@@ -1,5 +1,6 @@
 """The pages of topics and groups in Chromium, against real brokers and clients."""
 import contextlib
+import itertools
 import sys
 import types
 from pathlib import Path
@@ -74,7 +75,12 @@ def a_topic_shows_its_partitions_and_settings(state):
     see_column(browser, "Partitions", 5, ["60", "0"])
     equal([sorted(cell.split(", ")) for cell in column(browser, "Partitions", 3)], [["1", "2"]] * 2, "in-sync replicas")
     browser.click("link", "Settings")
-    browser.wait(lambda: ["retention.ms", "123456789 (34 h) Edit", "topic"] in browser.rows("Settings"), "the topic's own setting")
+    own = ["retention.ms", "123456789 (34 h) Edit", "topic",
+           "A segment is deleted when its newest record is older than this; -1: no limit."]
+    browser.wait(lambda: browser.rows("Settings")[:1] == [own], "the topic's own setting in the first row")
+    browser.open(state.server, "/ui/brokers", id=1)
+    sources = browser.wait(lambda: column(browser, "Settings", 2), "the broker's settings")
+    equal([source for source, _ in itertools.groupby(sources)], ["file", "default"])
 
 
 @checked
@@ -232,6 +238,38 @@ def a_search_stops_at_its_limits_and_continues(state):
 
 
 @checked
+def a_timestamp_that_is_no_date_shows_its_number(state):
+    times = (FIRST_TIME_MS, 1000 * FIRST_TIME_MS, 1_798_594_229_981_123_456)
+    for time_ms in times:
+        produce(state, "lagging", ["timed"], first_time_ms=time_ms)
+    state.browser.open(state.server, "/ui/topic", name="lagging", tab="records", partition=0, offset=0)
+    see_column(state.browser, "Records", 2, ["2096-10-02 07:06:40 UTC", *(f"{time_ms} (not a date)" for time_ms in times[1:])])
+
+
+@checked
+def pages_say_what_they_leave_out(state):
+    browser = state.browser
+    browser.open(state.server, "/ui/topic", name="live", tab="records", live=1)
+    browser.see("Live", within=("region", "New records"))
+    produce(state, "live", ["retried"], headers=[("n" * 2000, b"long")] + [("attempt", b"%d" % n) for n in range(129)])
+    browser.click("button", "retried")
+    for text in ("The first 100 of 130 headers", "30 more headers left out", "n…: long"):
+        browser.see(text)
+    for text in ("Page 1 of 2", "Only the newest 200 of 201 records are shown"):
+        for _ in range(100):
+            state.producer.send("live", b"more", partition=0)
+        browser.see(text)
+    browser.driver.switch_to.active_element.send_keys(Keys.CONTROL, "k")
+    browser.see("The first 12 of")
+    browser.press(Keys.ESCAPE)
+    for number in range(13):
+        state.site.synod("create", "-p", f"/many/{number}")
+    browser.open(state.server, "/ui/load", below="/many")
+    browser.see("Only the 12 largest are shown")
+    equal(len(browser.rows("Largest subtrees")), 12)
+
+
+@checked
 def an_administrator_creates_a_topic_produces_and_repairs_a_group(state):
     def change(title, action, shown, **fields):
         browser.click("button", title)
@@ -311,5 +349,6 @@ if __name__ == "__main__":
                        a_time_means_the_same_when_it_is_pasted_into_synod, new_records_appear_live_and_stay_text,
                        aborted_records_are_shown_only_on_request, lag_rises_and_falls, tables_sort_and_the_keyboard_finds_things]),
         (with_topics, [a_search_stops_at_its_limits_and_continues, an_administrator_creates_a_topic_produces_and_repairs_a_group,
-                       a_link_shows_its_faults_partitions_and_offsets]),
+                       a_link_shows_its_faults_partitions_and_offsets, a_timestamp_that_is_no_date_shows_its_number,
+                       pages_say_what_they_leave_out]),
         *alone(with_topics, a_killed_broker_shows_in_the_topic_and_the_overview)))

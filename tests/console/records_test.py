@@ -1,10 +1,15 @@
 """Paging through, searching and downloading records, and changing topics and groups, through the console's API."""
 import base64
+import contextlib
 import json
 import os
 import random
 import sys
 import types
+
+from kafka import KafkaAdminClient, TopicPartition
+from kafka.admin import NewTopic
+from kafka.structs import OffsetAndMetadata
 
 from tests.console.topics_test import SECONDS, client_options, commit, consumer, create, produce, synod, until
 from tests.harness.console_api import TOKEN, WRITE, Api, check, equal, eventually, main
@@ -76,16 +81,28 @@ def a_search_finds_what_synod_consume_finds(state):
         equal(sorted(int(line.split()[0]) for line in lines), want, options)
 
 
+def a_search_in_json_ignores_escapes(state):
+    create(state, "cities")
+    values = [json.dumps(["Köln"], ensure_ascii=False), json.dumps(["x" * 200_000, "Köln"]), json.dumps(["Bonn"])]
+    produce(state, "cities", [{"key": b"%d" % n, "value": value.encode()} for n, value in enumerate(values)], compression_type="gzip")
+    for text in ("Köln", "K\\u00F6ln"):
+        equal([record["offset"] for record in state.api.get("/topic/records", name="cities", value=text)["records"]], [0, 1], text)
+        equal(synod(state, "consume", "cities", "--until-end", "--value", text, "--format", "%k").stdout, "01", text)
+
+
 def a_search_stops_at_its_limit_and_large_records_are_read_whole(state):
     create(state, "large")
     values = [random.Random(n).randbytes(300_000) + b"needle-%d" % n for n in range(20)]
-    headers = [(f"h{n}", b"%d" % n * 2000) for n in range(120)]
+    headers = [(f"h{n}", b"%d" % n * 2000) for n in range(120)] + [("__value_schema_id", b"\0\0\0\0\7")]
     produce(state, "large", [{"key": b"k" * 20_000, "value": value} for value in values] + [{"value": b"", "headers": headers}],
             compression_type="gzip")
     pages = walk(state, "large", "newer", offset=0, value="needle-17", scan_bytes=1 << 20)
     check(len(pages) > 2 and all(page["scanned_bytes"] <= 2 << 20 for page in pages), [page["scanned_bytes"] for page in pages])
     equal([(record["offset"], record["value"]["truncated"]) for page in pages for record in page["records"]], [(17, True)])
-    equal([record["offset"] for record in state.api.get("/topic/records", name="large", offset=0, header="h119")["records"]], [20])
+    for query in ({"offset": 0, "header": "h119"}, {"offset": 20}):
+        (record,) = state.api.get("/topic/records", name="large", **query)["records"]
+        equal((record["offset"], len(record["headers"]), record["header_count"]), (20, 100, 121))
+        equal(record["decoded_value"]["schema_id"], "7", "the schema that the last header names")
     at = {"name": "large", "partition": 0}
     check(state.api.get("/topic/record", **at, offset=17) == values[17], "the whole value")
     check(state.api.get("/topic/record", **at, offset=3, part="key") == b"k" * 20_000, "the whole key")
@@ -166,6 +183,15 @@ def offsets_are_reset_only_without_members(state):
         check("active members" in error, error)
 
 
+def a_group_counts_the_topics_that_are_not_listed(state):
+    names = [f"many-{number}" for number in range(101)]
+    with contextlib.closing(KafkaAdminClient(**client_options(state))) as admin:
+        admin.create_topics([NewTopic(name, 1, 1) for name in names], timeout_ms=1000 * SECONDS)
+    with consumer(state, "wide") as client:
+        client.commit({TopicPartition(name, 0): OffsetAndMetadata(0, "") for name in names})
+    until(state, "/groups", lambda body: (100, 101) in [(len(row["topics"]), row["topic_count"]) for row in body["groups"]])
+
+
 def disks_transactions_and_traffic_are_shown(state):
     for broker in state.api.get("/brokers")["brokers"]:
         (disk,) = broker["log_dirs"]
@@ -184,6 +210,7 @@ def disks_transactions_and_traffic_are_shown(state):
 
 if __name__ == "__main__":
     sys.exit(main("console-records", (setup, [
-        pages_hold_every_record_once_in_both_directions, a_search_finds_what_synod_consume_finds,
+        pages_hold_every_record_once_in_both_directions, a_search_finds_what_synod_consume_finds, a_search_in_json_ignores_escapes,
         a_search_stops_at_its_limit_and_large_records_are_read_whole, changes_need_the_key_and_an_administrator,
-        a_topic_is_created_changed_and_written_to, offsets_are_reset_only_without_members, disks_transactions_and_traffic_are_shown])))
+        a_topic_is_created_changed_and_written_to, offsets_are_reset_only_without_members, disks_transactions_and_traffic_are_shown,
+        a_group_counts_the_topics_that_are_not_listed])))

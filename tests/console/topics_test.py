@@ -160,8 +160,10 @@ def test_brokers_are_found_under_the_chroot(state):
 def test_partitions_sizes_and_settings(state):
     topic = until(state, "/topic", lambda body: all(p["end_offset"] == 100 and p["size_bytes"] for p in body["partitions"]), name="orders")
     equal([(p["id"], p["start_offset"], sorted(p["in_sync"])) for p in topic["partitions"]], [(0, 0, [1, 2]), (1, 0, [1, 2])])
-    check({"name": "retention.ms", "value": "-1", "is_default": False, "is_own": True} in topic["settings"], topic["settings"])
-    check({"name": "cleanup.policy", "value": "delete", "is_default": True, "is_own": False} in topic["settings"], topic["settings"])
+    settings = {row["name"]: (row["value"], row["is_default"], row["is_own"]) for row in topic["settings"]}
+    equal((settings["retention.ms"], settings["cleanup.policy"]), (("-1", False, True), ("delete", True, False)))
+    equal([row["name"] for row in topic["settings"] + state.api.get("/broker/settings", id=1)["settings"] if not row["description"]], [],
+          "settings without a description")
     size = sum(os.path.getsize(os.path.join(folder, name)) for folder, _, names in os.walk(state.brokers[0].data) for name in names
                if name.endswith(".log") and "orders" in folder)
     summary = {"name": "orders", "partitions": 2, "replication_factor": 2, "under_replicated": 0, "offline": 0, "size_bytes": size}
@@ -273,7 +275,8 @@ def test_lag_rises_and_falls(state):
         client.subscribe(["orders"])
         eventually(lambda: client.poll(100) is not None and client.assignment(), "the consumer has joined", SECONDS)
         commit(client, "orders", {0: 90})
-        group = until(state, "/group", lambda body: body["lag"] == 110, name=HTML_GROUP)
+        # The history takes no sample just after another, so it may get this lag later than the group's page.
+        group = until(state, "/group", lambda body: body["lag"] == 110 and 110 in [one["lag"] for one in body["history"]], name=HTML_GROUP)
         (member,) = group["members"]
         equal((group["state"], group["assignor"], member["client_id"], member["host"]), ("Stable", "range", "<b>reader</b>", "127.0.0.1"))
         equal(member["partitions"], [{"topic": "orders", "partition": n} for n in (0, 1)])
@@ -283,7 +286,7 @@ def test_lag_rises_and_falls(state):
         until(state, "/group", lambda body: body["history"][-1]["lag"] == 140, name=HTML_GROUP)
         commit(client, "orders", {0: 130, 1: 100})
         summary = {"name": HTML_GROUP, "state": "Stable", "group_protocol": "classic", "members": 1, "topics": ["orders"], "lag": 0,
-                   "lag_details": dict.fromkeys(group["lag_details"], 0)}
+                   "topic_count": 1, "lag_details": dict.fromkeys(group["lag_details"], 0)}
         until(state, "/groups", lambda body: body == {"groups": [summary], "complete": True})
     history = until(state, "/group", lambda body: body["history"][-1]["lag"] == 0, name=HTML_GROUP)["history"]
     # A sample may also fall before the first commit, or between two of kcat's batches.

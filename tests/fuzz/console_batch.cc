@@ -42,6 +42,7 @@ void CheckConsoleBatch(const console::topics::RecordBatch& batch, std::string_vi
                 IsExcerptOf(record.value, expected.value, kValueBytes));
     const std::vector<broker::RecordHeader> headers = *broker::ReadRecordHeaders(expected.headers);
     SYNOD_CHECK_EQ(record.headers.size(), std::min(headers.size(), kHeaders));
+    SYNOD_CHECK(record.header_count == std::ssize(headers));
     for (size_t i = 0; i < record.headers.size(); ++i) {
       SYNOD_CHECK(record.headers[i].name == headers[i].key.substr(0, kHeaderBytes));
       SYNOD_CHECK(IsExcerptOf(record.headers[i].value, headers[i].value, kHeaderBytes));

@@ -136,6 +136,20 @@ std::shared_ptr<const std::set<std::string>> Cluster::GetRestoring(const Metadat
   return *restoring_.Get([&] { return registry_.Restoring(metadata); });
 }
 
+std::shared_ptr<const ShareTotalsByGroup> Cluster::GetShareGroups(const Metadata& metadata,
+                                                                  const std::set<int32_t>& silent) {
+  return *share_groups_.Get([&] {
+    std::list<Pending<ShareTotalsByGroup>> asked;
+    for (const auto& [id, broker] : metadata.brokers) {
+      if (!silent.contains(id))
+        asked.push_back(connections_.Submit<ShareTotalsByGroup>(broker.address, kafka::SummarizeShareGroups));
+    }
+    ShareTotalsByGroup all;
+    for (Pending<ShareTotalsByGroup>& pending : asked) all.merge(pending.Take().value_or(ShareTotalsByGroup()));
+    return all;
+  });
+}
+
 std::shared_ptr<const TopicDetails> Cluster::GetDetails(const std::string& name, const FoundTopic& found) {
   return *details_.Get(name, [&] {
     const std::vector<TopicPartition> partitions = PartitionsOf(name, *found.topic);

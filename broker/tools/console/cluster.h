@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/tools/client/share_groups.h"
 #include "broker/tools/console/broker_connections.h"
 #include "broker/tools/console/cached.h"
 #include "broker/tools/console/registry.h"
@@ -36,6 +37,8 @@ struct TopicDetails {
   Settings settings;  // empty if they could not be read
 };
 
+using ShareTotalsByGroup = std::map<std::string, kafka::ShareTotals>;
+
 // The metadata, and a topic in it.
 struct FoundTopic {
   std::shared_ptr<const Metadata> metadata;
@@ -55,6 +58,8 @@ class Cluster {
   std::shared_ptr<const kafka::BrokerConditions> GetConditions(const Metadata& metadata);
   std::shared_ptr<const broker::cluster::LinkReports> GetLinkReports(const kafka::BrokerConditions& brokers);
   std::shared_ptr<const std::set<std::string>> GetRestoring(const Metadata& metadata);
+  // It does not wait for the `silent` brokers.
+  std::shared_ptr<const ShareTotalsByGroup> GetShareGroups(const Metadata& metadata, const std::set<int32_t>& silent);
   std::shared_ptr<const TopicDetails> GetDetails(const std::string& name, const FoundTopic& found);
   // One request to each leader; `time` as for ListOffsets.
   ListedOffsets OffsetsAt(const Metadata& metadata, const std::vector<TopicPartition>& partitions, int64_t time,
@@ -80,6 +85,7 @@ class Cluster {
   Cached<kafka::BrokerConditions> conditions_;
   Cached<broker::cluster::LinkReports> link_reports_;
   Cached<std::set<std::string>> restoring_;
+  Cached<ShareTotalsByGroup> share_groups_;
   CachedByName<TopicDetails> details_;
 };
 

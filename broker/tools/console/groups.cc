@@ -30,6 +30,11 @@ void AddAssigned(const GroupDescription& group, std::set<TopicPartition>* partit
   for (const Member& member : group.members) partitions->insert(member.partitions.begin(), member.partitions.end());
 }
 
+void KeepFirstTopics(GroupSummary* group) {
+  group->topic_count = group->topics.size();
+  while (group->topics.size() > kMaxSummaryTopics) group->topics.erase(std::prev(group->topics.end()));
+}
+
 // `partitions` have a commit or a member. Those that no longer exist do not count.
 broker::GroupLag TotalLag(const Metadata& metadata, const std::set<TopicPartition>& partitions,
                           const Offsets& committed, const LogBounds& logs) {
@@ -70,9 +75,8 @@ absl::StatusOr<GroupSummaryMap> Summarize(KafkaConnection& coordinator, const st
       for (const auto& [partition, offset] : committed) partitions.insert(partition);
       if (!only_topic.empty()) std::erase_if(partitions, [&](const auto& one) { return one.topic != only_topic; });
       group.lag = TotalLag(metadata, partitions, committed, logs);
-      for (const TopicPartition& partition : partitions) {
-        if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
-      }
+      for (const TopicPartition& partition : partitions) group.topics.insert(partition.topic);
+      KeepFirstTopics(&group);
     }
   }
   return groups;
@@ -95,9 +99,8 @@ absl::StatusOr<GroupSummaryMap> SummarizeShares(KafkaConnection& coordinator, co
       group.members = described[name].members.size();
       group.share = found.Totals();
       group.lag = group.share->lag;
-      for (const auto& [partition, offset] : found.partitions) {
-        if (group.topics.size() < kMaxSummaryTopics) group.topics.insert(partition.topic);
-      }
+      for (const auto& [partition, offset] : found.partitions) group.topics.insert(partition.topic);
+      KeepFirstTopics(&group);
     }
   }
   return groups;
@@ -131,6 +134,20 @@ absl::StatusOr<GroupDetails> DescribeOne(KafkaConnection& coordinator, const std
   GroupDetails details;
   details.description = std::move(described[name]);
   details.committed = std::move(fetched[name].offsets);
+  return details;
+}
+
+absl::StatusOr<GroupDetails> DescribeWithSettings(KafkaConnection& coordinator, const std::string& name,
+                                                  const std::string& protocol) {
+  const auto describe = protocol == kafka::kShareProtocol ? DescribeOneShareGroup : DescribeOne;
+  SYNOD_ASSIGN_OR_RETURN(GroupDetails details, describe(coordinator, name));
+  size_t assigned = 0;
+  for (const Member& member : details.description.members) assigned += member.partitions.size();
+  details.assignments_complete = assigned < kMaxAssignedPartitions;
+  if (protocol == kafka::kClassicProtocol) return details;  // its members choose their own
+  SYNOD_ASSIGN_OR_RETURN(auto found, kafka::DescribeSettings(coordinator, kafka::ConfigResource::kGroup, name));
+  std::erase_if(found.settings, [&](const auto& entry) { return !entry.first.starts_with(protocol + "."); });
+  details.settings = std::move(found.settings);
   return details;
 }
 
@@ -262,9 +279,8 @@ absl::StatusOr<GroupDetails> Groups::LoadDetails(const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster_.GetMetadata());
   kafka::ListedGroup listed;
   SYNOD_ASSIGN_OR_RETURN(const int32_t coordinator, CoordinatorOf(*metadata, name, &listed));
-  const Query<GroupDetails> query = [name,
-                                     share = listed.group_protocol == kafka::kShareProtocol](KafkaConnection& broker) {
-    return share ? DescribeOneShareGroup(broker, name) : DescribeOne(broker, name);
+  const Query<GroupDetails> query = [name, protocol = listed.group_protocol](KafkaConnection& broker) {
+    return DescribeWithSettings(broker, name, protocol);
   };
   auto details = cluster_.connections().Submit(metadata->brokers.at(coordinator).address, query).Take();
   if (!details.ok()) {

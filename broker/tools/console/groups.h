@@ -20,7 +20,8 @@ namespace synod::console::topics {
 struct GroupSummary {
   std::string state, group_protocol;
   size_t members = 0;
-  std::set<std::string> topics;
+  std::set<std::string> topics;  // the first ones
+  size_t topic_count = 0;
   broker::GroupLag lag;
   std::optional<kafka::ShareTotals> share;
 };
@@ -47,6 +48,8 @@ struct GroupDetails {
   LogBounds logs;
   broker::GroupLag lag;
   std::optional<kafka::ShareOffsets> share;
+  bool assignments_complete = true;  // false: the members may have more partitions than `description` lists
+  Settings settings;                 // those of its protocol; empty if they could not be read
 };
 
 struct LagSample {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/compression/compression.h"
 #include "broker/model/record_fields.h"
+#include "broker/tools/schemas/framing.h"
 
 namespace synod::console::topics {
 namespace {
@@ -13,6 +14,7 @@ namespace {
 constexpr size_t kKeptValueBytes = 16 << 10;
 constexpr size_t kKeptHeaderBytes = 1 << 10;
 constexpr size_t kKeptHeaders = 100;
+constexpr size_t kInspectedHeaders = 10'000;  // for those that name a schema
 constexpr size_t kMaxSnappyBlockBytes = 32 << 20;
 constexpr int kMaxZstdWindowLog = 25;  // 32 MiB: enough for levels up to 20
 
@@ -43,19 +45,28 @@ class RecordStream {
     record->time_ms = deltas_.timestamp(batch_);
     record->offset = offset();
     kept_ = kKeptHeaderBytes;
-    const auto add = [this, record](Field& name, Field& value) {
-      if (record->headers.size() < kKeptHeaders) record->headers.push_back({std::move(name->bytes), std::move(value)});
-      return record->headers.size() < kKeptHeaders || sink_ != nullptr;
+    size_t visited = 0;
+    const auto add = [this, record, &visited](Field& name, Field& value) {
+      record->header_count = last_int_;
+      if (value && name->bytes == schemas::kKeySchemaHeader) record->key_schema = value->bytes;
+      if (value && name->bytes == schemas::kValueSchemaHeader) record->value_schema = value->bytes;
+      const bool cut = name->size > std::ssize(name->bytes);
+      if (++visited <= kKeptHeaders) record->headers.push_back({std::move(name->bytes), std::move(value), cut});
+      return visited < kInspectedHeaders || sink_ != nullptr;
     };
     return (record->offset < from_ || broker::VisitHeaders(*this, add).empty()) && Consume(left());
   }
 
   size_t left() const { return end_ - position_; }
   bool Long(int64_t* value) { return broker::FieldCursor(TakeVarint()).Long(value); }
-  bool Int(int32_t* value) { return broker::FieldCursor(TakeVarint()).Int(value); }
+  bool Int(int32_t* value) {
+    if (!broker::FieldCursor(TakeVarint()).Int(value)) return false;
+    last_int_ = *value;
+    return true;
+  }
   bool Bytes(Field* field) {
     int32_t size = 0;
-    if (!Int(&size)) return false;
+    if (!broker::FieldCursor(TakeVarint()).Int(&size)) return false;
     const size_t number = field_++;
     if (size < 0) return size == -1;
     std::string& kept = field->emplace(Excerpt{"", size}).bytes;
@@ -108,9 +119,10 @@ class RecordStream {
   std::string buffer_;
   std::string_view piece_;  // not consumed yet
   size_t position_ = 0;
-  size_t end_ = 0;    // of the record
-  size_t kept_ = 0;   // of each field
-  size_t field_ = 0;  // the number of the next one
+  size_t end_ = 0;        // of the record
+  size_t kept_ = 0;       // of each field
+  size_t field_ = 0;      // the number of the next one
+  int32_t last_int_ = 0;  // while headers are visited, their number
   broker::Record deltas_;
 };
 
@@ -118,7 +130,7 @@ class RecordStream {
 
 size_t Record::Bytes() const {
   const auto size = [](const std::optional<Excerpt>& field) { return field ? field->bytes.size() : 0; };
-  size_t bytes = sizeof(Record) + size(key) + size(value);
+  size_t bytes = sizeof(Record) + size(key) + size(value) + key_schema.size() + value_schema.size();
   for (const RecordHeader& header : headers) bytes += sizeof(header) + header.name.size() + size(header.value);
   return bytes;
 }

@@ -20,13 +20,17 @@ struct Excerpt {
 struct RecordHeader {
   std::string name;
   std::optional<Excerpt> value;
+  bool name_truncated = false;
 };
 struct Record {
   int32_t partition = 0;
   int64_t offset = 0;
   int64_t time_ms = -1;  // negative: none
   std::optional<Excerpt> key, value;
-  std::vector<RecordHeader> headers;
+  std::vector<RecordHeader> headers;  // the first ones
+  int32_t header_count = 0;
+  // The values of the last headers that name the schemas, even if `headers` has no room for them.
+  std::string key_schema, value_schema;
 
   // Roughly what it takes in memory.
   size_t Bytes() const;

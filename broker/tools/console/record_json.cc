@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::chrono::seconds kPageDecodeTime{2};
 constexpr size_t kShownJsonBytes = 16 << 10;
+constexpr int64_t kMaxExactInDouble = int64_t{1} << 53;
 
 Json ExcerptJson(const std::optional<Excerpt>& excerpt) {
   if (!excerpt) return nullptr;
@@ -48,12 +49,7 @@ Json DecodedJson(const Record& record, size_t field, schemas::RecordDecoder* dec
 }  // namespace
 
 std::optional<schemas::Framed> FramingOf(const Record& record, size_t field, std::string_view bytes) {
-  std::string_view prefix;
-  for (const RecordHeader& header : record.headers) {
-    if (header.value &&
-        header.name == (field == kafka::kKeyField ? schemas::kKeySchemaHeader : schemas::kValueSchemaHeader))
-      prefix = header.value->bytes;
-  }
+  const std::string_view prefix = field == kafka::kKeyField ? record.key_schema : record.value_schema;
   std::optional<schemas::Framed> framed = schemas::ParseFraming(prefix, bytes);
   if (framed) framed->is_key = field == kafka::kKeyField;
   return framed;
@@ -64,14 +60,19 @@ Json RecordList(const std::vector<Record>& records, schemas::RecordDecoder* deco
   Json list = Json::array();
   for (const Record& record : records) {
     Json headers = Json::array();
-    for (const RecordHeader& header : record.headers)
+    for (const RecordHeader& header : record.headers) {
       headers.push_back({{"name", header.name}, {"value", ExcerptJson(header.value)}});
+      if (header.name_truncated) headers.back()["name_truncated"] = true;
+    }
     list.push_back({{"partition", record.partition},
                     {"offset", record.offset},
                     {"time_ms", record.time_ms < 0 ? Json() : Json(record.time_ms)},
                     {"key", ExcerptJson(record.key)},
                     {"value", ExcerptJson(record.value)},
-                    {"headers", std::move(headers)}});
+                    {"headers", std::move(headers)},
+                    {"header_count", record.header_count}});
+    if (record.time_ms < -1 || record.time_ms > kMaxExactInDouble)
+      list.back()["time_text"] = std::to_string(record.time_ms);
     for (const size_t field : {kafka::kKeyField, kafka::kValueField}) {
       Json decoded = DecodedJson(record, field, decoder, deadline);
       if (!decoded.is_null())

@@ -7,6 +7,7 @@
 #include "broker/cluster/tuning_keys.h"
 #include "broker/model/error_code.h"
 #include "broker/tools/client/acls.h"
+#include "broker/tools/console/setting_descriptions.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -44,7 +45,8 @@ absl::StatusOr<Json> BrokerSettingsView(Cluster& cluster, std::optional<int32_t>
                     {"source", setting.is_shared ? "all brokers"
                                : setting.is_own  ? "this broker"
                                                  : stored},
-                    {"read_only", setting.read_only || broker::cluster::TuningKeyType(name).has_value()}});
+                    {"read_only", setting.read_only || broker::cluster::TuningKeyType(name).has_value()},
+                    {"description", BrokerSettingDescription(name)}});
     if (!setting.no_effect.empty()) list.back()["no_effect"] = setting.no_effect;
   }
   return Json{{"settings", std::move(list)}};

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/tools/client/cluster_health.h"
 #include "broker/tools/client/transactions.h"
+#include "broker/tools/console/setting_descriptions.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -51,6 +52,19 @@ Json LagDetailsJson(const broker::GroupLag& lag) {
 Json ShareTotalsJson(const kafka::ShareTotals& totals) {
   return {
       {"on_loan", OrNull(totals.on_loan)}, {"given_up", OrNull(totals.given_up)}, {"failed_partitions", totals.failed}};
+}
+
+Json SettingsJson(const Settings& settings, std::string (*describe)(const std::string&)) {
+  Json list = Json::array();
+  for (const auto& [name, setting] : settings) {
+    list.push_back({{"name", name},
+                    {"value", OrNull(setting.value)},
+                    {"is_default", setting.is_default},
+                    {"is_own", setting.is_own},
+                    {"description", describe(name)}});
+    if (!setting.no_effect.empty()) list.back()["no_effect"] = setting.no_effect;
+  }
+  return list;
 }
 
 // The first few, those without a leader first.
@@ -157,6 +171,7 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
     health.losses = std::vector<broker::cluster::Loss>();
   const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(metadata);
   for (const int32_t id : sizes->unreachable) health.unreachable[id] = "";
+  health.share_groups = *cluster.GetShareGroups(metadata, sizes->unreachable);
   Json brokers = Json::array();
   for (const auto& [id, duty] : health.duties) {
     const auto broker = metadata.brokers.find(id);
@@ -215,7 +230,7 @@ absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name) {
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(name));
   const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(*found.metadata);
   const std::shared_ptr<const TopicDetails> details = cluster.GetDetails(name, found);
-  Json partitions = Json::array(), settings = Json::array();
+  Json partitions = Json::array();
   for (const auto& [id, partition] : found.topic->partitions) {
     const TopicPartition key{name, id};
     partitions.push_back({{"id", id},
@@ -226,14 +241,9 @@ absl::StatusOr<Json> TopicView(Cluster& cluster, const std::string& name) {
                           {"end_offset", OrNull(OffsetOf(details->end, key))},
                           {"size_bytes", OrNull(sizes->Of(key, partition.leader))}});
   }
-  for (const auto& [key, setting] : details->settings) {
-    settings.push_back({{"name", key},
-                        {"value", OrNull(setting.value)},
-                        {"is_default", setting.is_default},
-                        {"is_own", setting.is_own}});
-    if (!setting.no_effect.empty()) settings.back()["no_effect"] = setting.no_effect;
-  }
-  return Json{{"name", name}, {"partitions", std::move(partitions)}, {"settings", std::move(settings)}};
+  return Json{{"name", name},
+              {"partitions", std::move(partitions)},
+              {"settings", SettingsJson(details->settings, TopicSettingDescription)}};
 }
 
 absl::StatusOr<Json> OffsetsView(Cluster& cluster, const std::string& name, int64_t time_ms) {
@@ -254,7 +264,7 @@ absl::StatusOr<Json> TrafficView(Cluster& cluster, Traffic& traffic, const std::
 }
 
 absl::StatusOr<Json> TransactionsView(Cluster& cluster) {
-  constexpr size_t kMaxPerBroker = 500, kMaxTopics = 20;
+  constexpr size_t kMaxPerBroker = 500;
   SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
   std::list<Pending<kafka::Transactions>> asked;
   for (const auto& entry : metadata->brokers) {
@@ -271,9 +281,7 @@ absl::StatusOr<Json> TransactionsView(Cluster& cluster) {
     if (!found.ok()) continue;
     for (const kafka::Transaction& transaction : found->transactions) {
       std::set<std::string> topics;
-      for (const TopicPartition& partition : transaction.partitions) {
-        if (topics.size() < kMaxTopics) topics.insert(partition.topic);
-      }
+      for (const TopicPartition& partition : transaction.partitions) topics.insert(partition.topic);
       list.push_back({{"id", transaction.id},
                       {"state", transaction.state},
                       {"coordinator_id", transaction.coordinator},
@@ -295,6 +303,7 @@ absl::StatusOr<Json> GroupsView(const Shared<GroupSummaries>& summaries) {
                     {"group_protocol", group.group_protocol},
                     {"members", group.members},
                     {"topics", group.topics},
+                    {"topic_count", group.topic_count},
                     {"lag", OrNull(group.lag.total())},
                     {"lag_details", LagDetailsJson(group.lag)}});
     if (group.share) list.back()["share"] = ShareTotalsJson(*group.share);
@@ -348,6 +357,8 @@ absl::StatusOr<Json> GroupView(Groups& groups, const std::string& name) {
                {"lag", OrNull(group->lag.total())},
                {"lag_details", LagDetailsJson(group->lag)},
                {"members", std::move(members)},
+               {"assignments_complete", group->assignments_complete},
+               {"settings", SettingsJson(group->settings, GroupSettingDescription)},
                {"offsets", std::move(offsets)},
                {"history", std::move(history)}};
   if (group->share) json["share"] = ShareTotalsJson(group->share->Totals());

@@ -366,7 +366,7 @@ paths:
         - {name: before, in: query, description: An earlier page's `older`. Not with a filter, schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
         - {name: key, in: query, description: Only records whose key contains this, schema: {type: string}}
-        - {name: value, in: query, description: Only records whose value contains this, schema: {type: string}}
+        - {name: value, in: query, description: "Only records whose value contains this. In JSON, escapes make no difference to any filter", schema: {type: string}}
         - {name: header, in: query, description: "Only records with the header NAME, or with NAME=TEXT those whose header contains TEXT", schema: {type: string}}
         - {name: exact, in: query, description: "The filters match the whole text, not a part", schema: {type: boolean, default: false}}
         - {name: scan_bytes, in: query, description: "A search starts no further fetch after this many bytes; continue it with the cursor",
@@ -952,12 +952,13 @@ components:
         size_bytes: {type: [integer, "null"]}
     Setting:
       type: object
-      required: [name, value, is_default, is_own]
+      required: [name, value, is_default, is_own, description]
       properties:
         name: {type: string}
         value: {type: [string, "null"]}
         is_default: {type: boolean}
-        is_own: {type: boolean, description: It is set for this topic}
+        is_own: {type: boolean, description: It is set for this topic or group}
+        description: {type: string, description: What the setting means; empty if that is unknown}
         no_effect: {type: string, description: Why brokers ignore this value; absent if it is in force}
     SettingChanges: {type: object, additionalProperties: {type: [string, "null"]}, description: By name; null restores the default}
     Done: {type: object, properties: {}}
@@ -1023,14 +1024,16 @@ components:
         undecoded: {type: integer, description: "Records that name a schema, but were searched as bytes and not as JSON"}
     Record:
       type: object
-      required: [partition, offset, time_ms, key, value, headers]
+      required: [partition, offset, time_ms, key, value, headers, header_count]
       properties:
         partition: {type: integer}
         offset: {type: integer}
         time_ms: {type: [integer, "null"]}
+        time_text: {type: string, description: "The timestamp's digits, if it is below -1 or too large for a double to hold exactly"}
         key: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
         value: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
-        headers: {type: array, items: {$ref: "#/components/schemas/RecordHeader"}}
+        headers: {type: array, items: {$ref: "#/components/schemas/RecordHeader"}, description: The first 100}
+        header_count: {type: integer}
         decoded_key: {$ref: "#/components/schemas/Decoded"}
         decoded_value: {$ref: "#/components/schemas/Decoded"}
     Decoded:
@@ -1046,6 +1049,7 @@ components:
       required: [name, value]
       properties:
         name: {type: string}
+        name_truncated: {type: boolean, description: "Present if `name` has only the first 1,024 bytes"}
         value: {oneOf: [{$ref: "#/components/schemas/Bytes"}, {type: "null"}]}
     TailLine:
       type: object
@@ -1062,13 +1066,14 @@ components:
         complete: {type: boolean, description: "False if a broker did not answer, so that groups or their members may be missing"}
     GroupSummary:
       type: object
-      required: [name, state, group_protocol, members, topics, lag, lag_details]
+      required: [name, state, group_protocol, members, topics, topic_count, lag, lag_details]
       properties:
         name: {type: string}
         state: {type: string}
         group_protocol: {type: string, description: As in Group}
         members: {type: integer}
-        topics: {type: array, items: {type: string}}
+        topics: {type: array, items: {type: string}, description: The first 100}
+        topic_count: {type: integer}
         lag: {type: [integer, "null"], description: As in Group}
         lag_details: {$ref: "#/components/schemas/LagDetails"}
         share: {$ref: "#/components/schemas/ShareTotals"}
@@ -1091,7 +1096,7 @@ components:
         unassigned_partitions: {type: integer, description: "Of the group's topics, with neither a commit nor a member; they do not count"}
     Group:
       type: object
-      required: [name, state, group_protocol, assignor, coordinator_id, lag, lag_details, members, offsets, history]
+      required: [name, state, group_protocol, assignor, coordinator_id, lag, lag_details, members, assignments_complete, settings, offsets, history]
       properties:
         name: {type: string}
         state: {type: string}
@@ -1102,6 +1107,8 @@ components:
         lag_details: {$ref: "#/components/schemas/LagDetails"}
         share: {$ref: "#/components/schemas/ShareTotals"}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        assignments_complete: {type: boolean, description: "False if the members have 100,000 partitions or more, of which only that many are listed"}
+        settings: {type: array, items: {$ref: "#/components/schemas/Setting"}, description: "Empty for a classic group, or if they cannot be read"}
         offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
         history: {type: array, items: {$ref: "#/components/schemas/LagSample"}}
     Member:
@@ -1163,7 +1170,7 @@ components:
         coordinator_id: {type: integer}
         start_time_ms: {type: [integer, "null"]}
         timeout_ms: {type: integer}
-        topics: {type: array, items: {type: string}, description: At most 20}
+        topics: {type: array, items: {type: string}}
         partitions: {type: integer}
     Elected:
       type: object
@@ -1177,12 +1184,13 @@ components:
         settings: {type: array, items: {$ref: "#/components/schemas/BrokerSetting"}}
     BrokerSetting:
       type: object
-      required: [name, value, source, read_only]
+      required: [name, value, source, read_only, description]
       properties:
         name: {type: string}
         value: {type: [string, "null"], description: Null if it is a secret}
         source: {type: string, enum: [this broker, all brokers, file, default]}
         read_only: {type: boolean, description: A change needs a restart}
+        description: {type: string, description: What the setting means; empty if that is unknown}
         no_effect: {type: string, description: Why brokers ignore this value; absent if it is in force}
     KafkaAcls:
       type: object

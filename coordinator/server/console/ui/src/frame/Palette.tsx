@@ -4,6 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 
 import { Dialog } from "../components/Dialog";
 import { Text } from "../components/Text";
+import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { href, navigate } from "../lib/router";
 import { toggleTheme } from "../lib/theme";
@@ -32,14 +33,15 @@ function CommandDialog({ onClose }: { onClose: () => void }): JSX.Element {
   const groups = usePoll("/groups", {}, 0).data?.groups ?? [];
   const wanted = text.toLowerCase();
   const rank = ({ name }: Command): number => (name.toLowerCase() === wanted ? 0 : name.toLowerCase().startsWith(wanted) ? 1 : 2);
-  const commands = [
+  const matches = [
     ...(text.startsWith("/") ? [goTo("Znode", text, treeHref(normalize(text)))] : []),
     ...actions,
     ...SECTIONS.map(({ name, section }) => goTo("Page", section, href(name))),
     { kind: "Console", name: "Switch the theme", run: toggleTheme },
     ...topics.map(({ name }) => goTo("Topic", name, href("topic", { name }))),
     ...groups.map(({ name }) => goTo("Group", name, href("group", { name }))),
-  ].filter(({ name }) => name.toLowerCase().includes(wanted)).sort((a, b) => rank(a) - rank(b)).slice(0, SHOWN_COMMANDS);
+  ].filter(({ name }) => name.toLowerCase().includes(wanted)).sort((a, b) => rank(a) - rank(b));
+  const commands = matches.slice(0, SHOWN_COMMANDS);
 
   const run = (command?: Command): void => {
     onClose();
@@ -63,6 +65,7 @@ function CommandDialog({ onClose }: { onClose: () => void }): JSX.Element {
           </li>
         ))}
       </ul>
+      {matches.length > commands.length && <p class="muted">The first {commands.length} of {format.count(matches.length)}. Type more to narrow them.</p>}
     </Dialog>
   );
 }

@@ -13,6 +13,7 @@ import { href, useRoute } from "../lib/router";
 import { DeleteGroup } from "./Deletions";
 import { BrokerLink, GroupLink, TopicLink, TopicList } from "./links";
 import { ResetOffsets } from "./ResetOffsets";
+import { SettingsTable, withSource } from "./settings";
 
 function State({ state }: { state: string }): JSX.Element {
   return <Badge tone={state === "Stable" ? "ok" : /Rebalance|Assigning|Reconciling/.test(state) ? "warning" : "neutral"}><Text value={state} /></Badge>;
@@ -53,7 +54,7 @@ const GROUP_COLUMNS: Column<Schemas["GroupSummary"]>[] = [
   { title: "Group", value: (row) => row.name, cell: ({ name }) => <GroupLink name={name} /> },
   { title: "State", value: (row) => row.state, cell: ({ state }) => <span class="nowrap"><State state={state} /></span> },
   { title: "Protocol", optional: true, value: (row) => row.group_protocol },
-  { title: "Topics", optional: true, value: (row) => row.topics.join(), cell: ({ topics }) => <TopicList topics={topics} /> },
+  { title: "Topics", optional: true, value: (row) => row.topics.join(), cell: ({ topics, topic_count }) => <TopicList topics={topics} total={topic_count} /> },
   { title: "Members", numeric: true, optional: true, value: (row) => row.members },
   { title: "Lag", numeric: true, value: (row) => row.lag_details.known, cell: (group) => <SummaryLag {...group} /> },
 ];
@@ -121,7 +122,7 @@ export function GroupPage(): JSX.Element {
         {polled.data && <DeleteGroup name={name} share={polled.data.share !== undefined} />}
       </PageHeader>
       <Loaded of={polled}>
-        {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets, share }) => (
+        {({ lag, lag_details, members, group_protocol, assignor, coordinator_id, history, offsets, share, assignments_complete, settings }) => (
           <>
             <Stats items={[
               ["Lag in records", totalLag(lag, lag_details)],
@@ -140,8 +141,14 @@ export function GroupPage(): JSX.Element {
                 empty="The group has committed no offsets." />
             </Card>
             <Card title="Members">
+              {!assignments_complete && <p class="stale-note">Incomplete: the members have too many partitions to count them all.</p>}
               <Table label="Members" columns={MEMBER_COLUMNS} rows={members} rowKey={({ id }) => id} empty="No consumer is connected." />
             </Card>
+            {settings.length > 0 && (
+              <Card title="Settings" actions={<span class="muted">To change one: <code>synod group config</code></span>}>
+                <SettingsTable rows={settings.map((setting) => withSource(setting, "group"))} />
+              </Card>
+            )}
           </>
         )}
       </Loaded>

@@ -14,6 +14,8 @@ const STEP_BYTES = 16 << 20;
 
 interface Progress {
   records: Schemas["Record"][];
+  /** Earlier matches that were removed from `records`. */
+  dropped?: number;
   /** Undefined before the first answer, and null after the last. */
   cursor?: string | null;
   scannedBytes: number;
@@ -35,6 +37,7 @@ function advance(before: Progress, page: Schemas["Records"]): Progress {
   const goesOn = goal !== null && cursor !== null && cursor !== before.cursor && records.length < goal.matches && scannedBytes < goal.bytes;
   return {
     records, cursor, scannedBytes, leftOffsets,
+    dropped: before.dropped,
     totalOffsets: Math.max(before.totalOffsets ?? 0, page.offsets_before + page.offsets_after),
     hiddenOffsets: page.offsets_hidden,
     undecoded: (before.undecoded ?? 0) + page.undecoded,
@@ -47,7 +50,7 @@ function advance(before: Progress, page: Schemas["Records"]): Progress {
 export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/records">; limitBytes: number }): JSX.Element {
   const [start] = useState(query);
   const [progress, setProgress] = useState<Progress>({ records: [], scannedBytes: 0, complete: true, goal: { matches: MATCHES_PER_RUN, bytes: limitBytes } });
-  const { records, cursor, scannedBytes, totalOffsets, leftOffsets, hiddenOffsets = 0, undecoded = 0, goal, error } = progress;
+  const { records, dropped = 0, cursor, scannedBytes, totalOffsets, leftOffsets, hiddenOffsets = 0, undecoded = 0, goal, error } = progress;
 
   useEffect(() => {
     if (goal === null) return;
@@ -62,7 +65,8 @@ export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/rec
 
   const resume = (): void => {
     const kept = records.slice(-KEPT_MATCHES);
-    setProgress({ ...progress, records: kept, error: undefined, goal: { matches: kept.length + MATCHES_PER_RUN, bytes: scannedBytes + limitBytes } });
+    const next = { matches: kept.length + MATCHES_PER_RUN, bytes: scannedBytes + limitBytes };
+    setProgress({ ...progress, records: kept, dropped: dropped + records.length - kept.length, error: undefined, goal: next });
   };
   const state = goal ? "Searching" : cursor === null ? "Finished" : scannedBytes >= limitBytes && !error ? "Stopped at a limit" : "Stopped";
   const action = goal ? <button type="button" onClick={() => { setProgress({ ...progress, goal: null }); }}>Stop</button>
@@ -72,11 +76,12 @@ export function RecordSearch({ query, limitBytes }: { query: QueryOf<"/topic/rec
       <div class="toolbar padded">
         <progress aria-label="Scanned" max={1} value={cursor === null ? 1 : 1 - (leftOffsets ?? 1) / (totalOffsets || 1)} />
         <output aria-label="Search">
-          {state}: {format.count(records.length)} found in {format.bytes(scannedBytes)}{cursor ? `, ${format.plural(leftOffsets ?? 0, "offset")} left` : ""}
+          {state}: {format.count(dropped + records.length)} found in {format.bytes(scannedBytes)}{cursor ? `, ${format.plural(leftOffsets ?? 0, "offset")} left` : ""}
         </output>
       </div>
       {error && <ErrorNotice error={error} />}
       {!progress.complete && <p class="stale-note">Incomplete: a partition did not answer, or has a batch that cannot be read.</p>}
+      {dropped > 0 && <p class="stale-note">The first {format.count(dropped)} found are no longer shown.</p>}
       <HiddenRecords topic={start.name} offsets={hiddenOffsets} />
       {undecoded > 0 && <p class="stale-note">{format.plural(undecoded, "record")} with a schema ID could not be decoded, so only the bytes were searched. Open one to see why.</p>}
       <RecordTable topic={start.name} records={records} empty={cursor === null && hiddenOffsets + undecoded === 0 && progress.complete ? "No record matches." : "No match so far."} />

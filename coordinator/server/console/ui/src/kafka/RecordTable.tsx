@@ -15,9 +15,11 @@ import { href, useRoute } from "../lib/router";
 
 type KafkaRecord = Schemas["Record"];
 
+const READABLE_BYTES = 1024;
+
 /** The runs of readable characters, as strings(1) finds them. */
 function readable(bytes: Schemas["Bytes"]): string {
-  return (new TextDecoder().decode(fromApi(bytes).subarray(0, 1024)).match(/[^\p{C}\ufffd]{3,}/gu) ?? []).join(" ");
+  return (new TextDecoder().decode(fromApi(bytes).subarray(0, READABLE_BYTES)).match(/[^\p{C}\ufffd]{3,}/gu) ?? []).join(" ");
 }
 
 function Preview({ bytes, decoded, length }: { bytes: Schemas["Bytes"] | null; decoded?: Schemas["Decoded"]; length: number }): JSX.Element {
@@ -25,7 +27,9 @@ function Preview({ bytes, decoded, length }: { bytes: Schemas["Bytes"] | null; d
   if (decoded?.json) return <Preview bytes={decoded.json} length={length} />;
   if (decoded) {
     const label = `${format.bytes(bytes.size)} with schema ID ${decoded.schema_id}`;
-    return <><span class="muted">{label}</span> <span class="mono"><Text value={readable(bytes).slice(0, length)} /></span></>;
+    const text = readable(bytes);
+    const cut = text.length > length || bytes.size > READABLE_BYTES;
+    return <><span class="muted">{label}</span> <span class="mono"><Text value={text.slice(0, length)} />{cut && "…"}</span></>;
   }
   if (bytes.text === undefined) return <span class="muted">{format.bytes(bytes.size)} of binary data</span>;
   if (bytes.size === 0) return <span class="muted">empty</span>;
@@ -79,7 +83,7 @@ function Part({ label, bytes, decoded, query }: { label: string; bytes: Schemas[
 }
 
 function Value({ topic, record }: { topic: string; record: KafkaRecord }): JSX.Element {
-  const { partition, offset, key, value, headers, decoded_key, decoded_value } = record;
+  const { partition, offset, key, value, headers, header_count, decoded_key, decoded_value } = record;
   const [opened, setOpened] = useState(false);
   const at = { name: topic, partition, offset };
   return (
@@ -89,19 +93,27 @@ function Value({ topic, record }: { topic: string; record: KafkaRecord }): JSX.E
         <>
           {key && <Part label="Key" bytes={key} decoded={decoded_key} query={{ ...at, part: "key" }} />}
           {value && <Part label="Value" bytes={value} decoded={decoded_value} query={{ ...at, part: "value" }} />}
-          <h3>{format.plural(headers.length, "header")}</h3>
+          <h3>{header_count > headers.length && `The first ${format.count(headers.length)} of `}{format.plural(header_count, "header")}</h3>
           {headers.map((header, index) => (
             <Fragment key={index}>
-              <p><Text value={header.name} />: <Preview bytes={header.value} length={200} /></p>
+              <p><Text value={header.name} />{header.name_truncated && "…"}: <Preview bytes={header.value} length={200} /></p>
               {header.value && (header.value.text === undefined || header.value.size > 200) && (
                 <Field label="Header" bytes={header.value} query={{ ...at, part: "header", header: index }} />
               )}
             </Fragment>
           ))}
+          {header_count > headers.length && (
+            <p class="stale-note">{format.plural(header_count - headers.length, "more header")} left out. <code>synod --json consume</code> prints all of them.</p>
+          )}
         </>
       )}
     </details>
   );
+}
+
+function Time({ time_ms, time_text }: KafkaRecord): JSX.Element {
+  if (time_text !== undefined) return <span class="nowrap">{format.notADate(time_text)}</span>;
+  return <span class="nowrap" title={time_ms === null ? "No timestamp" : `Timestamp ${String(time_ms)}`}>{format.dateTime(time_ms)}</span>;
 }
 
 export function HiddenRecords({ topic, offsets }: { topic: string; offsets: number }): JSX.Element | null {
@@ -123,7 +135,7 @@ export function RecordTable({ topic, records, empty, live }: { topic: string; re
       title: "Offset", numeric: true, value: ({ offset }) => offset,
       cell: ({ partition, offset }) => <a href={href("topic", { name: topic, tab: "records", partition, offset })}>{offset}</a>,
     },
-    { title: "Time", optional: true, value: ({ time_ms }) => time_ms, cell: ({ time_ms }) => <span class="nowrap">{format.dateTime(time_ms)}</span> },
+    { title: "Time", optional: true, value: ({ time_ms }) => time_ms, cell: (record) => <Time {...record} /> },
     { title: "Key", optional: true, value: (row) => (row.decoded_key?.json ?? row.key)?.text, cell: (row) => <Preview bytes={row.key} decoded={row.decoded_key} length={40} /> },
     { title: "Value", value: (row) => (row.decoded_value?.json ?? row.value)?.text, cell: (record) => <Value topic={topic} record={record} /> },
   ];

@@ -56,11 +56,12 @@ function Stored({ query }: { query: QueryOf<"/topic/records"> }): JSX.Element {
 
 function Live(selection: Selection): JSX.Element {
   const [paused, setPaused] = useState(false);
-  const [seen, setSeen] = useState({ records: [] as Schemas["Record"][], skipped: 0, connections: 0 });
+  const [seen, setSeen] = useState({ records: [] as Schemas["Record"][], received: 0, skipped: 0, connections: 0 });
   const stream = useStream("/topic/tail", paused ? null : selection, (line, first) => {
     if (!first && line.records.length === 0 && line.skipped === 0) return;
-    setSeen(({ records, skipped, connections }) => ({
+    setSeen(({ records, received, skipped, connections }) => ({
       records: [...[...line.records].reverse(), ...records].slice(0, LIVE_RECORDS),
+      received: received + line.records.length,
       skipped: skipped + line.skipped,
       connections: connections + Number(first),
     }));
@@ -76,6 +77,7 @@ function Live(selection: Selection): JSX.Element {
       )}
     >
       {stream.error && <ErrorNotice error={stream.error} />}
+      {seen.received > LIVE_RECORDS && <p class="stale-note">Only the newest {LIVE_RECORDS} of {format.plural(seen.received, "record")} are shown.</p>}
       {seen.skipped > 0 && <p class="stale-note">{format.plural(seen.skipped, "record")} left out to keep up.</p>}
       {seen.connections > 1 && <p class="stale-note">Records from while this page was paused, hidden or disconnected are left out.</p>}
       <RecordTable live topic={selection.name} records={seen.records} empty="Waiting for records." />

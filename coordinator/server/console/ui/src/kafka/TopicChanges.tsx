@@ -5,6 +5,7 @@ import { Fields, Notice } from "../components/Layout";
 import { Text } from "../components/Text";
 import { get, send, type Schemas } from "../lib/api";
 import { fromHex, toBase64 } from "../lib/bytes";
+import { head } from "../lib/format";
 import { isJson } from "../lib/json";
 import { href, navigate } from "../lib/router";
 import { ChangeButton, invalid, parsePairs, type Plan } from "./ChangeDialog";
@@ -80,7 +81,7 @@ export function ProduceRecord({ name, partitions }: { name: string; partitions: 
     const [key, value] = [typedKey?.text === "" ? null : typedKey, bytesOf(field, "Value")];
     const headers = parsePairs(field("headers"));
     const partition = numberOr(field("partition"));
-    const shown = (bytes: Schemas["NewBytes"], text: string): JSX.Element => (bytes === null ? <em>null</em> : lines(text.slice(0, 2000)));
+    const shown = (bytes: Schemas["NewBytes"], text: string): JSX.Element => (bytes === null ? <em>null</em> : lines(head(text, 2000)));
     return {
       action: "Produce",
       summary: (

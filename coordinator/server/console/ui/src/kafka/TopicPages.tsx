@@ -15,7 +15,7 @@ import { GroupsCard } from "./GroupPages";
 import { BrokerLink, TopicLink } from "./links";
 import { AddPartitions, DeleteRecords, ElectLeaders } from "./PartitionChanges";
 import { Records } from "./Records";
-import { EditSetting, SettingValue } from "./settings";
+import { EditSetting, SettingsTable, withSource } from "./settings";
 import { CreateTopic, ProduceRecord } from "./TopicChanges";
 import { Traffic } from "./Traffic";
 
@@ -88,22 +88,14 @@ function Partitions({ topic, onDone }: { topic: Schemas["Topic"]; onDone: () => 
 }
 
 function Settings({ topic, onChanged }: { topic: Schemas["Topic"]; onChanged: () => void }): JSX.Element {
-  const sourceOf = ({ is_default, is_own }: Schemas["Setting"]): string => (is_own ? "topic" : is_default ? "default" : "broker");
-  const columns: Column<Schemas["Setting"]>[] = [
-    { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
-    {
-      title: "Value", value: ({ value }) => value,
-      cell: ({ name, value, is_own, no_effect }) => (
-        <span class="setting">
-          <SettingValue name={name} value={value} noEffect={no_effect} />{" "}
-          <EditSetting name={name} value={value} owner={["Topic", topic.name]} removal={is_own ? "Use the brokers' default" : undefined}
-            save={(body) => send("post", "/topic/settings", { name: topic.name }, body).then(onChanged)} />
-        </span>
-      ),
-    },
-    { title: "Source", value: sourceOf, cell: (row) => (row.is_own ? <Badge tone="accent">topic</Badge> : <span class="muted">{sourceOf(row)}</span>) },
-  ];
-  return <Card title="Settings"><Table main label="Settings" columns={columns} rows={topic.settings} rowKey={({ name }) => name} empty="No broker sent them." /></Card>;
+  return (
+    <Card title="Settings">
+      <SettingsTable main rows={topic.settings.map((setting) => withSource(setting, "topic"))} edit={({ name, value, source }) => (
+        <EditSetting name={name} value={value} owner={["Topic", topic.name]} removal={source === "topic" ? "Use the brokers' default" : undefined}
+          save={(body) => send("post", "/topic/settings", { name: topic.name }, body).then(onChanged)} />
+      )} />
+    </Card>
+  );
 }
 
 function Consumers({ name }: { name: string }): JSX.Element {

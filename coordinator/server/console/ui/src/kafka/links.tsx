@@ -10,11 +10,12 @@ export function TopicLink({ name }: { name: string }): JSX.Element {
   return <a href={href("topic", { name })}><Text value={name} /></a>;
 }
 
-export function TopicList({ topics }: { topics: string[] }): JSX.Element {
+/** `total` is for a list that the server has cut short. */
+export function TopicList({ topics, total = topics.length }: { topics: string[]; total?: number }): JSX.Element {
   return (
     <>
       {topics.slice(0, LISTED_TOPICS).map((name, index) => <Fragment key={name}>{index > 0 && ", "}<TopicLink name={name} /></Fragment>)}
-      {topics.length > LISTED_TOPICS && ` and ${format.count(topics.length - LISTED_TOPICS)} more`}
+      {total > LISTED_TOPICS && ` and ${format.count(total - LISTED_TOPICS)} more`}
     </>
   );
 }

@@ -1,8 +1,10 @@
-// Settings of topics and brokers. They are typed and shown with units, where Kafka has only numbers.
+// Settings of topics, brokers and groups. They are typed and shown with units, where Kafka has only numbers.
 import type { JSX } from "preact";
 
-import { Fields, Notice } from "../components/Layout";
+import { Badge, Fields, Notice } from "../components/Layout";
+import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
+import type { Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { ChangeButton, invalid, type Plan } from "./ChangeDialog";
 
@@ -10,14 +12,17 @@ const MILLISECONDS: Record<string, number | undefined> = { w: 604_800_000, d: 86
 const isTime = (name: string): boolean => name.endsWith(".ms");
 const isSize = (name: string): boolean => /\.(bytes|throttled\.rate|bytes\.per\.second)$/.test(name);
 
-/** The value that brokers take: "7d" and "10G" become numbers, as in `synod`. May throw an ApiError. */
+/** The value that brokers take: "7d", "10GB" and "1.5G" become numbers, as in `synod`. May throw an ApiError. */
 export function withoutUnit(name: string, typed: string): string {
   const value = typed.trim();
   if (!/[a-z]$/i.test(value) || !(isTime(name) || isSize(name))) return value;
   if (isSize(name)) {
-    const [, digits, prefix] = /^(\d+) ?([KMGT])(?:iB)?$/i.exec(value) ?? [];
-    if (!digits || !prefix) throw invalid(`${name}: give bytes, or a whole number with K, M, G or T (powers of 1,024), not “${value}”.`);
-    return String(BigInt(digits) * 1024n ** BigInt("KMGT".indexOf(prefix.toUpperCase()) + 1));
+    const [, digits, fraction = "", prefix] = /^(\d+)(?:\.(\d+))? ?([KMGT])(?:i?B)?$/i.exec(value) ?? [];
+    if (!digits || !prefix) throw invalid(`${name}: give bytes, or a number with K, M, G or T (powers of 1,024), not “${value}”.`);
+    const scaled = BigInt(digits + fraction) * 1024n ** BigInt("KMGT".indexOf(prefix.toUpperCase()) + 1);
+    const scale = 10n ** BigInt(fraction.length);
+    // The nearest byte, but not 0, which often means no limit.
+    return String((scaled + scale / 2n) / scale || BigInt(scaled > 0n));
   }
   if (!/^(\d+ ?(ms|[wdhms]) ?)+$/.test(value)) throw invalid(`${name}: give milliseconds, or a duration such as 90s, 15m, 12h or 7d, not “${value}”.`);
   return String([...value.matchAll(/(\d+) ?(ms|[wdhms])/g)].reduce((sum, [, count = "", unit = ""]) => sum + BigInt(count) * BigInt(MILLISECONDS[unit] ?? 0), 0n));
@@ -27,6 +32,26 @@ export function SettingValue({ name, value, noEffect }: { name: string; value: s
   const number = /^\d{4,15}$/.test(value ?? "") ? Number(value) : undefined;
   const meaning = number === undefined ? undefined : isTime(name) ? format.duration(number) : isSize(name) ? format.bytes(number) : undefined;
   return <><code><Text value={value ?? "–"} /></code>{meaning && <span class="muted"> ({meaning})</span>}{noEffect && <span class="muted"> No effect: <Text value={noEffect} /></span>}</>;
+}
+
+/** From the most specific to the least. */
+const SOURCES = ["topic", "group", "this broker", "all brokers", "file", "broker", "default"] as const;
+type SettingRow = Pick<Schemas["Setting"], "name" | "value" | "description" | "no_effect"> & { source: typeof SOURCES[number] };
+
+export function withSource(setting: Schemas["Setting"], owner: "topic" | "group"): SettingRow {
+  return { ...setting, source: setting.is_own ? owner : setting.is_default ? "default" : "broker" };
+}
+
+/** Overrides come first. `edit` gives the button that changes a setting. */
+export function SettingsTable<Row extends SettingRow>({ rows, edit, main }: { rows: Row[]; edit?: (row: Row) => JSX.Element | null; main?: boolean }): JSX.Element {
+  const columns: Column<Row>[] = [
+    { title: "Setting", value: ({ name }) => name, cell: ({ name }) => <span class="mono"><Text value={name} /></span> },
+    { title: "Value", value: ({ value }) => value, cell: (row) => <span class="setting"><SettingValue name={row.name} value={row.value} noEffect={row.no_effect} /> {edit?.(row)}</span> },
+    { title: "Source", value: ({ source }) => source, cell: ({ source }) => (source === "default" || source === "broker" ? <span class="muted">{source}</span> : <Badge tone="accent">{source}</Badge>) },
+    { title: "Description", optional: true, value: ({ description }) => description, cell: ({ description }) => <span class="muted">{description}</span> },
+  ];
+  const ordered = [...rows].sort((a, b) => SOURCES.indexOf(a.source) - SOURCES.indexOf(b.source));
+  return <div class="settings"><Table main={main} label="Settings" columns={columns} rows={ordered} rowKey={({ name }) => name} empty="No broker sent them." /></div>;
 }
 
 /** Whether the change lets brokers delete records that they keep now. */

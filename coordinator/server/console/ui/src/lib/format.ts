@@ -37,14 +37,28 @@ function zone(ms: number): string {
 
 /** "Asia/Seoul" */
 export const zoneName = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** From the year 1970 to 9999 in any zone. A timestamp in microseconds or nanoseconds lies beyond that. */
+const isDate = (ms: number): boolean => ms >= 0 && ms < Date.UTC(9999, 11, 31);
+export const notADate = (timestamp: number | string): string => `${String(timestamp)} (not a date)`;
+const timeFormatter = (format: (ms: number) => string): ((ms: Known) => string) => formatter((ms) => (isDate(ms) ? format(ms) : notADate(ms)));
+
 /** "14:05:09", for where the zone is named nearby. */
-export const clock = formatter((ms) => new Date(ms).toLocaleTimeString("en-GB"));
+export const clock = timeFormatter((ms) => new Date(ms).toLocaleTimeString("en-GB"));
 /** "2025-03-01 14:05:09", likewise. */
-export const localDateTime = formatter((ms) => new Date(ms).toLocaleString("sv-SE"));
-/** "14:05:09+09:00" */
-export const time = formatter((ms) => clock(ms) + zone(ms));
+export const localDateTime = timeFormatter((ms) => new Date(ms).toLocaleString("sv-SE"));
 /** "2025-03-01 14:05:09+09:00" */
-export const dateTime = formatter((ms) => localDateTime(ms) + zone(ms));
+export const dateTime = timeFormatter((ms) => localDateTime(ms) + zone(ms));
+/** "14:05:09+09:00" if that is today, and otherwise with the date. */
+export const time = timeFormatter((ms) => (new Date(ms).toDateString() === new Date().toDateString() ? clock(ms) + zone(ms) : dateTime(ms)));
+
+/** The first characters of a text, and how many are left out. */
+export function head(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length)}… (${String(text.length - length)} more characters)` : text;
+}
+
+/** Servers report only the first 8 identities of a client. */
+export const moreIdentities = (identities: string[]): string => (identities.length >= 8 ? " and possibly more" : "");
 
 export function plural(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? "" : "s"}`;

@@ -15,6 +15,11 @@ const ORDERS = [["operations", "Operations"], ["reads", "Reads"], ["writes", "Wr
 const SIZES = [["znodes", "By znodes"], ["bytes", "By bytes"]] as const;
 const ROWS = 12;
 
+/** The page asks for one row more than it shows. */
+function MoreRows({ rows, which }: { rows: unknown[]; which: string }): JSX.Element | null {
+  return rows.length > ROWS ? <p class="muted padded">Only the {ROWS} {which} are shown.</p> : null;
+}
+
 function rateColumns<Row extends { rates: Schemas["Rates"] }>(by: string): Column<Row>[] {
   const optional = (name: string): boolean => (by === "operations" ? name !== "reads" && name !== "writes" : by !== name);
   return [
@@ -27,7 +32,7 @@ function rateColumns<Row extends { rates: Schemas["Rates"] }>(by: string): Colum
 
 function Client({ session, address, identities }: Schemas["ClientLoad"]): JSX.Element {
   const names = identities.filter((identity) => !identity.startsWith("ip:"));
-  return <><SessionLink id={session} /> <span class="muted"><Text value={[address, ...names].join(" ")} /></span></>;
+  return <><SessionLink id={session} /> <span class="muted"><Text value={[address, ...names].join(" ") + format.moreIdentities(identities)} /></span></>;
 }
 
 function Busiest({ load, by }: { load: Schemas["Load"]; by: string }): JSX.Element {
@@ -44,13 +49,15 @@ function Busiest({ load, by }: { load: Schemas["Load"]; by: string }): JSX.Eleme
       ]} />
       <div class="columns">
         <Card title="Busiest paths" actions={<span class="muted">Estimates for {period}</span>}>
-          <Table label="Busiest paths" rows={load.paths} rowKey={({ path }, index) => path ?? index} empty={`Nothing in ${period}.`}
+          <Table label="Busiest paths" rows={load.paths.slice(0, ROWS)} rowKey={({ path }, index) => path ?? index} empty={`Nothing in ${period}.`}
             columns={[{ title: "Path", value: (row) => row.path, cell: ({ path }) => <PathLink path={path} /> }, ...rateColumns<Schemas["PathLoad"]>(by)]} />
+          <MoreRows rows={load.paths} which="busiest" />
         </Card>
         <Card title="Busiest clients">
-          <Table label="Busiest clients" rows={load.clients} empty={`Nothing in ${period}.`}
+          <Table label="Busiest clients" rows={load.clients.slice(0, ROWS)} empty={`Nothing in ${period}.`}
             rowKey={({ session, address, server_id }) => [session, address, server_id].join()}
             columns={[{ title: "Client", value: (row) => [row.session, row.address, ...row.identities].join(" "), cell: (client) => <Client {...client} /> }, ...rateColumns<Schemas["ClientLoad"]>(by)]} />
+          <MoreRows rows={load.clients} which="busiest" />
         </Card>
       </div>
     </>
@@ -60,7 +67,7 @@ function Busiest({ load, by }: { load: Schemas["Load"]; by: string }): JSX.Eleme
 function LargestSubtrees(): JSX.Element {
   const route = useRoute();
   const path = route.query.below ?? "/";
-  const subtrees = usePoll("/subtrees", { path, by: useChoice("size", SIZES), limit: ROWS }, 15_000);
+  const subtrees = usePoll("/subtrees", { path, by: useChoice("size", SIZES), limit: ROWS + 1 }, 15_000);
   const columns: Column<Schemas["Subtree"]>[] = [
     { title: "Subtree", value: (row) => row.path, cell: (row) => <a class="mono" href={row.znodes > 1 ? route.with({ below: row.path }) : href("tree", { path: row.path })}><Text value={row.path} /></a> },
     { title: "Znodes", numeric: true, value: (row) => row.znodes },
@@ -77,7 +84,8 @@ function LargestSubtrees(): JSX.Element {
         {(data) => (
           <>
             {!data.complete && <p class="stale-note">Incomplete: this znode has too many children to compare them all.</p>}
-            <Table label="Largest subtrees" columns={columns} rows={data.subtrees} rowKey={(row) => row.path} empty="This znode has no children." />
+            <Table label="Largest subtrees" columns={columns} rows={data.subtrees.slice(0, ROWS)} rowKey={(row) => row.path} empty="This znode has no children." />
+            <MoreRows rows={data.subtrees} which="largest" />
           </>
         )}
       </Loaded>
@@ -96,7 +104,7 @@ const SLOW_COLUMNS: Column<Schemas["SlowOperation"]>[] = [
 function SlowOperations(): JSX.Element {
   const slow = usePoll("/slow", {}, 5000);
   return (
-    <Card title="Slow operations">
+    <Card title="Slow operations" actions={<span class="muted">Only the latest are kept</span>}>
       <Loaded of={slow}>
         {(data) => (
           <>
@@ -113,7 +121,7 @@ function SlowOperations(): JSX.Element {
 
 export function LoadPage(): JSX.Element {
   const by = useChoice("by", ORDERS);
-  const load = usePoll("/load", { by, limit: ROWS }, 2000);
+  const load = usePoll("/load", { by, limit: ROWS + 1 }, 2000);
   const refused = load.error?.temporary === false;
   return (
     <>

@@ -25,7 +25,7 @@ const columnsFor = (missingServers: number[]): Column<Session>[] => [
       address === null ? <span class="muted">{missingServers.length > 0 ? "unknown" : "not connected"}</span> : <span class="mono"><Text value={address} /></span>
     ),
   },
-  { title: "Identities", optional: true, value: (row) => row.identities.join(", ") },
+  { title: "Identities", optional: true, value: (row) => row.identities.join(", ") + format.moreIdentities(row.identities) },
   { title: "Protocol", optional: true, value: (row) => row.protocol },
   { title: "Server", numeric: true, optional: true, value: (row) => row.server_id },
   { title: "Timeout", numeric: true, optional: true, value: (row) => row.timeout_ms, cell: ({ timeout_ms }) => format.duration(timeout_ms) },
@@ -42,6 +42,9 @@ export function SessionsPage(): JSX.Element {
         {(data) => (
           <Card title={format.plural(data.total, "session")} actions={<MissingServers ids={data.missing_servers} />}>
             <Table main label="Sessions" columns={columnsFor(data.missing_servers)} rows={data.sessions} rowKey={({ id }) => id} empty="No client has a session." />
+            {data.total > data.sessions.length && (
+              <p class="muted padded">{format.count(data.sessions.length)} of {format.count(data.total)}. The filter and the order apply only to this page.</p>
+            )}
             <Pager next={data.next} />
           </Card>
         )}

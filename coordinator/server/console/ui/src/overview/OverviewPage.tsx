@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 
 import { Health } from "../components/Health";
-import { Badge, Card, PageHeader, Stats } from "../components/Layout";
+import { Badge, Card, Notice, PageHeader, Stats } from "../components/Layout";
 import { Loaded } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
 import { Text } from "../components/Text";
@@ -52,6 +52,9 @@ export function OverviewPage(): JSX.Element {
         {(data) => (
           <>
             {!overview.error && (brokerHealth && isWorse(data.health) ? <Health health={brokerHealth} brokers={brokers.data} /> : <Health health={data.health} />)}
+            {!overview.error && brokerHealth?.level === "ok" && brokerHealth.advice && (
+              <Notice tone="neutral"><span><Text value={`${brokerHealth.summary} ${brokerHealth.advice}`} /></span></Notice>
+            )}
             {!overview.error && <LimitNotes overview={data} />}
             <Stats items={[
               ["Failures tolerated", data.quorum ? data.failures_tolerated : "no quorum"],

@@ -16,8 +16,7 @@ const WATCHERS_POLL_MS = 3000;
 
 function ChangeTime({ time }: { time?: number }): JSX.Element {
   if (time === undefined) return <span class="muted">unknown</span>;
-  const today = new Date(time).toDateString() === new Date().toDateString();
-  return <span class="nowrap">{today ? format.time(time) : format.dateTime(time)}</span>;
+  return <span class="nowrap">{format.time(time)}</span>;
 }
 
 const TONES = { created: "ok", deleted: "critical", changed: "accent", children: "neutral" } as const;

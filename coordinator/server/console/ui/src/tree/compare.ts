@@ -2,6 +2,7 @@
 import { diffArrays } from "diff";
 
 import { isReadable, toHex, toText, type Data } from "../lib/bytes";
+import { head } from "../lib/format";
 import { isJson, layOut } from "../lib/json";
 
 const TIMEOUT_MS = 500;
@@ -35,10 +36,6 @@ function comparable(before: Data, after: Data): [Comparison["form"], string, str
     if (left !== right) return ["json", left, right];
   }
   return ["text", old, now];
-}
-
-function head(text: string, length: number): string {
-  return text.length > length ? `${text.slice(0, length)}… (${String(text.length - length)} more characters)` : text;
 }
 
 function plainRow(kind: Row["kind"], line: string): Row {
