@@ -203,6 +203,7 @@ class Cluster {
     ShareGroupPlan jobs{absl::StrCat("jobs-", random_.Below(100)), {"beta", "table", kTrimmedTopic, "gone"}};
     // A restore can bring that topic back after its logs were erased.
     if (restores_ != nullptr) jobs.may_be_truncated = [](const TopicPartition& name) { return name.topic == "gone"; };
+    if (trimmed_ != nullptr) jobs.may_be_deleted_below = [this] { return trimmed_->may_be_deleted_below(); };
     shares_.emplace_back(parts_, NextClient(), jobs, options);
     const ShareGroupPlan audit{
         absl::StrCat("audit-", random_.Below(100)), {kLedgerTopic, kBalancesTopic}, transactions_->truth()};

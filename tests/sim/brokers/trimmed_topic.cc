@@ -88,7 +88,7 @@ void TrimmedTopic::CheckReplica(const SimBroker& host, const StateJudge::Partiti
     parts_.truth->Violated(absl::StrCat(partition_.ToString(), ": broker ", host.id(), " serves from offset ", start,
                                         ", but a deletion below ", answered_, " was answered"));
   }
-  if (start <= std::max(requested_, highest_start_)) return;
+  if (start <= may_be_deleted_below()) return;
   highest_start_ = start;
   ++(*parts_.counts)["logs shortened by retention"];
   if ((highest_end_ - start) * kLargestRecordBytes < kTrimmedRetentionBytes) {

@@ -6,6 +6,7 @@
 // After the faults end, every replica shrinks to the retention. cluster_judge.h checks the records that remain.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -27,6 +28,8 @@ class TrimmedTopic {
   // The deletions so far may be undone, as by an unclean election.
   void ForgetDeletions();
   int64_t deleted_below() const { return answered_; }
+  // By a request or by retention. A failover can undo what was not answered.
+  int64_t may_be_deleted_below() const { return std::max(requested_, highest_start_); }
 
  private:
   void DeleteLater();

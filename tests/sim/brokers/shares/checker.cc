@@ -296,7 +296,9 @@ void ShareChecker::JudgeLog(const PartitionId& id, std::string_view batches, int
   for (const auto& [offset, content] : visible) {
     const Row& row = partitions_[id].rows[offset];
     const bool acknowledged = row.fate == Fate::kAcknowledged && row.finishing.contains(content);
-    if (offset >= start_offset && !acknowledged && row.fate != Fate::kGivenUp)
+    const bool deleted =
+        row.fate == Fate::kSkipped && NameOf(id).topic == kTrimmedTopic && offset < plan_.may_be_deleted_below();
+    if (offset >= start_offset && !acknowledged && !deleted && row.fate != Fate::kGivenUp)
       return Violated(id, offset, "was finished without an acknowledgement or its last delivery (Q3, Q7)");
   }
 }

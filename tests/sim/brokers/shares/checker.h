@@ -38,6 +38,8 @@ struct ShareGroupPlan {
   TransactionTruth* transactions = nullptr;
   // Whether this partition may have lost committed records by now.
   std::function<bool(const broker::TopicPartition&)> may_be_truncated = [](const auto&) { return false; };
+  // Of kTrimmedTopic: an earlier leader's log may have started there.
+  std::function<int64_t()> may_be_deleted_below = [] { return int64_t{0}; };
 };
 
 // A record as a worker holds it.
