@@ -208,6 +208,29 @@ TEST_F(LossTest, B32ASoleReplicaWhoseLastBatchHasACorruptLeaderEpoch) {
   EXPECT_EQ(Settled(), Lines{"short-log t-0 offsets 4 to 4"});
 }
 
+TEST_F(LossTest, B32ABatchOfALeaderWhoseJournalLackedItsEpochIsNoLoss) {
+  Create({1});
+  for (const bool noticed : {false, true}) {
+    brokers_.at(1).syncs.Hold();
+    cluster::PartitionState state = brokers_.State().value_or(cluster::PartitionState());
+    state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+    SetState(state);
+    brokers_.Run(absl::Milliseconds(50));
+    const auto sent = brokers_.Send("not committed");
+    ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.Replica(1)->log()->end_offset() == 6; }));
+    ASSERT_FALSE(sent->answered);
+    brokers_.SetControllerAway(!noticed);
+    Kill(1);
+    brokers_.Run(absl::Seconds(1));
+    ASSERT_EQ(brokers_.State()->leader, noticed ? kNoBroker : BrokerId(1));
+    brokers_.Start(1);
+    ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.Replica(1) != nullptr; }));
+    brokers_.SetControllerAway(false);
+    EXPECT_EQ(Settled(), Lines{}) << noticed;
+    ASSERT_EQ(brokers_.Replica(1)->log()->end_offset(), 5);
+  }
+}
+
 TEST_F(LossTest, B32ASoleReplicaWhoseDirectoryIsGone) {
   Create({1});
   Kill(1);
