@@ -9,15 +9,18 @@
 #include "broker/cluster/topic_config.h"
 #include "broker/cluster/topic_setting_table.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/model/error_code.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_acl_commands.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/placement/reassignment_commands.h"
+#include "broker/tools/cli/result_warning.h"
 #include "broker/tools/cli/setting_text.h"
 #include "broker/tools/cli/undelete_command.h"
 #include "broker/tools/client/topics.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
@@ -92,7 +95,8 @@ int ListTopics(Environment& env) {
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
-  if (rows.size() == 1) env.Notice("there are no topics yet; `synod topic create` creates one");
+  if (rows.size() == 1)
+    env.Notice("there are no topics yet, or none that you may describe; `synod topic create` creates one");
   return kExitOk;
 }
 
@@ -127,7 +131,8 @@ std::string ReplicaNotesText(const ReplicaNotes& notes, int32_t partition) {
 }
 
 std::string DescriptionJson(const std::string& name, const kafka::Topic& topic, const KnownOffsets& logs,
-                            const kafka::Settings& settings, const ReplicaNotes& notes) {
+                            const kafka::DescribedSettings& described, const ReplicaNotes& notes) {
+  const kafka::Settings& settings = described.settings;
   JsonValue partitions = JsonValue::array();
   for (const auto& [id, p] : topic.partitions) {
     JsonValue json = {{"partition", id}, {"leader", p.leader}, {"replicas", p.replicas}, {"in_sync", p.in_sync}};
@@ -138,11 +143,33 @@ std::string DescriptionJson(const std::string& name, const kafka::Topic& topic, 
   }
   JsonValue values = JsonValue::object();
   for (const auto& [key, setting] : settings) values[key] = setting.value.value_or("");
-  JsonValue json = {{"topic", name}, {"partitions", partitions}, {"settings", values}};
+  JsonValue json = {{"topic", name},
+                    {"partitions", partitions},
+                    {"settings", described.outcome.error_code == 0 ? values : JsonValue()}};
   for (const auto& [key, setting] : settings) {
     if (!setting.no_effect.empty()) json["no_effect"][key] = setting.no_effect;
   }
   return JsonText(json);
+}
+
+// The outcome has an error only if the user may not see them.
+absl::StatusOr<kafka::DescribedSettings> VisibleSettings(BrokerConnections& brokers, const TopicOptions& o) {
+  SYNOD_ASSIGN_OR_RETURN(auto found,
+                         brokers.AskAny([&](auto& to) { return kafka::DescribeTopicSettings(to, {o.name}); }));
+  kafka::DescribedSettings& described = found.at(o.name);
+  if (described.outcome.error_code != Code(broker::ErrorCode::kTopicAuthorizationFailed))
+    SYNOD_RETURN_IF_ERROR(OutcomeStatus(described.outcome, o.name));
+  if (!o.all_settings) std::erase_if(described.settings, [](const auto& entry) { return !entry.second.is_own; });
+  return std::move(described);
+}
+
+// Returns the exit code, which is an error only if --settings asked for them.
+int TellHiddenSettings(Environment& env, const TopicOptions& o, const kafka::DescribedSettings& described) {
+  if (described.outcome.error_code == 0) return kExitOk;
+  const std::string message = "the configs are left out, because this user lacks DescribeConfigs on topic " + o.name;
+  if (o.all_settings) return env.Refuse(message);
+  WarnOfResult(env, "NotAuthorized", message);
+  return kExitOk;
 }
 
 int Describe(Environment& env, const TopicOptions& o) {
@@ -156,13 +183,12 @@ int Describe(Environment& env, const TopicOptions& o) {
     return FailBrokers(env, read, o.name);
   const auto logs = KnownOffsetsOf(*access.brokers, partitions);
   if (!logs.ok()) return FailBrokers(env, logs.status(), o.name);
-  auto settings = SettingsOf(*access.brokers, o.name);
+  const auto settings = VisibleSettings(*access.brokers, o);
   if (!settings.ok()) return FailBrokers(env, settings.status(), o.name);
-  if (!o.all_settings) std::erase_if(*settings, [](const auto& entry) { return !entry.second.is_own; });
   const ReplicaNotes notes = ReadReplicaNotes(env, *access.brokers->security(), o.name);
   if (env.settings.json) {
     env.io.out << DescriptionJson(o.name, *topic, *logs, *settings, notes) << std::endl;
-    return kExitOk;
+    return TellHiddenSettings(env, o, *settings);
   }
   std::vector<std::vector<std::string>> rows = {{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "END"}};
   if (!notes.empty()) rows[0].emplace_back("NOTES");
@@ -176,7 +202,7 @@ int Describe(Environment& env, const TopicOptions& o) {
   }
   env.io.out << AlignedTable(rows);
   rows = {{"SETTING", "VALUE", "SET FOR"}};
-  for (const auto& [key, setting] : *settings)
+  for (const auto& [key, setting] : settings->settings)
     rows.push_back({key, DescribedSettingText(key, setting),
                     setting.is_own       ? "this topic"
                     : setting.is_default ? ""
@@ -193,7 +219,7 @@ int Describe(Environment& env, const TopicOptions& o) {
         "); see `synod health`"));
     break;
   }
-  return kExitOk;
+  return TellHiddenSettings(env, o, *settings);
 }
 
 int Delete(Environment& env, const TopicOptions& o) {
