@@ -61,6 +61,7 @@ inline Versions UsableVersions(const OffsetFetchRequest& request) {
   return {request.require_stable ? int16_t{7} : int16_t{2}, request.groups.empty() ? int16_t{7} : int16_t{8}};
 }
 inline Versions UsableVersions(const OffsetCommitRequest&) { return {2, 8}; }
+inline Versions UsableVersions(const OffsetDeleteRequest&) { return {0, 0}; }
 inline Versions UsableVersions(const DeleteGroupsRequest&) { return {0, 2}; }
 inline Versions UsableVersions(const ShareGroupDescribeRequest&) { return {1, 1}; }
 inline Versions UsableVersions(const DescribeShareGroupOffsetsRequest&) { return {0, 1}; }

@@ -265,7 +265,6 @@ def a_share_group_has_the_same_numbers_everywhere(state):
     state.synod("produce", "work", "-p", 0, *"abc")
     state.synod("group", "reset-offsets", "plain", "--topic", "work", "--to-latest", "--execute")
     has(state.synod("group", "reset-offsets", "plain", "--share", "--to-earliest", code=1).stderr, "not a share group")
-    has(state.synod("group", "delete", "plain", "--topic", "work", code=1).stderr, "not a share group")
     state.synod("group", "config", "jobs", "-c", "share.delivery.count.limit=2", "-c", "share.record.lock.duration.ms=1m",
                 "-c", "share.session.timeout.ms=1m")
     has(state.synod(*reset, "--share", "--topic", "work:0", "--to-earliest").stderr, "is a new group")
@@ -281,7 +280,7 @@ def a_share_group_has_the_same_numbers_everywhere(state):
               [["START", "END", "LAG", "ON-LOAN", "GIVEN-UP", "DELETED"], ["3", "10", "6", "6", "1", "0"]])
         for part in "worker-1", "1 record was given up", "1 partition has no start offset", "share group, 6 records behind":
             has(said, part)
-        check(["jobs", "Stable", "share", "share"] in map(str.split, state.synod("group", "list").stdout.splitlines()), "jobs is listed")
+        check(["jobs", "Stable", "share", "share", "6"] in map(str.split, state.synod("group", "list").stdout.splitlines()), "the list")
         has(state.synod("health").stdout, "Records of share group jobs were given up")
         until(state, "/topic/consumers", lambda body: [(row["members"], row["lag"], row.get("share")) for row in body["groups"]] == [
             (1, 6, {"on_loan": 6, "given_up": 1, "failed_partitions": 0}), (0, 7, None)], name="work")

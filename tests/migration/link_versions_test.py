@@ -49,6 +49,13 @@ def test_commands_send_only_listed_versions(source, old):
     assert "serves no version of ListTransactions" in said and not old.unlisted
 
 
+def test_group_list_takes_no_round_trip_for_each_group(source, old):
+    rows = synod("--brokers", source.far_bootstrap(), "group", "list").splitlines()[1:]
+    print(f"the list took {old.round_trips} round trips")
+    assert 0 < old.round_trips < MANY
+    assert [row.split()[-1] for row in rows] == ["0"] * MANY
+
+
 def test_backup_takes_no_round_trip_for_each_topic_or_group(source, old, tmp_path):
     synod("--brokers", source.far_bootstrap(), "topic", "backup", tmp_path / "store")
     print(f"the backup took {old.round_trips} round trips")

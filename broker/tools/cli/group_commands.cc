@@ -1,9 +1,8 @@
 // group list, describe, delete; reset-offsets is in group_reset.cc, and config in group_config.cc.
-#include <map>
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <ostream>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,12 +10,15 @@
 #include "broker/model/group_lag.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/broker_connections.h"
+#include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/group_config.h"
+#include "broker/tools/cli/group_progress.h"
 #include "broker/tools/cli/group_reset.h"
 #include "broker/tools/cli/kafka_groups.h"
-#include "broker/tools/cli/kafka_topics.h"
-#include "broker/tools/client/list_offsets.h"
+#include "broker/tools/cli/long_commands.h"
+#include "broker/tools/cli/result_warning.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
@@ -32,44 +34,51 @@ int NoSuchGroup(Environment& env, const std::string& group) {
   return env.Refuse("group " + group + " does not exist; `synod group list` lists the groups");
 }
 
+std::string ListedLagText(const absl::StatusOr<broker::GroupLag>& lag) {
+  if (lag.ok() && lag->unknown == 0) return Number(lag->total());
+  return lag.ok() && lag->unread > 0 ? absl::StrCat(">=", lag->unread) : "unknown";
+}
+
+void WarnOfUnknownLags(Environment& env, const GroupLags& lags) {
+  const auto is_unknown = [](const auto& entry) { return !entry.second.ok() || entry.second->unknown > 0; };
+  const auto first = std::ranges::find_if(lags, is_unknown);
+  if (first == lags.end()) return;
+  const std::string why = first->second.ok() ? "`synod group describe " + first->first + "` says why"
+                                             : std::string(first->second.status().message());
+  WarnOfResult(
+      env, "LagUnknown",
+      absl::StrCat("the lag of ", Counted(static_cast<size_t>(std::ranges::count_if(lags, is_unknown)), "group"),
+                   " is unknown or incomplete (", why, ")"));
+}
+
 int ListGroups(Environment& env) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
   const GroupList list = ListGroups(*access.brokers);
-  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE", "PROTOCOL"}};
+  const GroupLags lags = LagsOf(*access.brokers, list);
+  std::vector<std::vector<std::string>> rows = {{"GROUP", "STATE", "TYPE", "PROTOCOL", "LAG"}};
   for (const auto& [name, group] : list.groups) {
+    const absl::StatusOr<broker::GroupLag>& lag = lags.at(name);
     if (env.settings.json) {
       env.io.out << JsonText({{"group", name},
                               {"state", group.state},
                               {"type", group.protocol_type},
-                              {"group_protocol", group.group_protocol}})
+                              {"group_protocol", group.group_protocol},
+                              {"lag", NumberOrNull(lag.ok() ? lag->total() : std::nullopt)}})
                  << "\n";
     }
-    rows.push_back({name, group.state, group.protocol_type, group.group_protocol});
+    rows.push_back({name, group.state, group.protocol_type, group.group_protocol, ListedLagText(lag)});
   }
   if (!env.settings.json && rows.size() > 1) env.io.out << AlignedTable(rows);
   env.io.out.flush();
+  WarnOfUnknownLags(env, lags);
   if (!list.failures.empty())
     return env.Fail(absl::UnavailableError("the list of groups is incomplete: " + absl::StrJoin(list.failures, "; ")));
-  if (rows.size() == 1) env.Notice("there are no groups yet; `synod consume TOPIC --group GROUP` creates one");
+  if (rows.size() == 1)
+    env.Notice(
+        "there are no groups yet, or none that you may describe; `synod consume TOPIC --group GROUP` creates one");
   return kExitOk;
 }
-
-// A partition that the group has committed, or that a member reads.
-struct PartitionRow {
-  std::optional<int64_t> committed, start, end;
-  std::optional<broker::PartitionLag> lag;
-  const kafka::Member* member = nullptr;
-  kafka::ShareOffset share;  // in place of `lag` and `member`; its start offset is also `committed`
-
-  std::optional<int64_t> unread() const { return lag.has_value() ? std::optional(lag->unread) : share.lag; }
-  std::optional<int64_t> deleted() const { return lag.has_value() ? std::optional(lag->deleted) : share.deleted; }
-};
-struct GroupProgress {
-  std::map<TopicPartition, PartitionRow> rows;
-  broker::GroupLag lag;
-  std::optional<kafka::ShareTotals> share;
-};
 
 // DescribeGroups shows every group in the classic form. The protocol stays unknown while the coordinator loads groups.
 void AddGroupProtocol(BrokerConnections& brokers, const std::string& name, GroupDescription* group) {
@@ -77,57 +86,6 @@ void AddGroupProtocol(BrokerConnections& brokers, const std::string& name, Group
   if (!listed.ok() || !listed->contains(name)) return;
   group->group_protocol = listed->at(name).group_protocol;
   if (group->group_protocol != kafka::kClassicProtocol) group->state = listed->at(name).state;
-}
-
-absl::StatusOr<GroupProgress> ProgressOf(BrokerConnections& brokers, const GroupDescription& group,
-                                         const Offsets& committed) {
-  GroupProgress progress;
-  for (const auto& [partition, offset] : committed) progress.rows[partition].committed = offset;
-  for (const kafka::Member& member : group.members) {
-    for (const TopicPartition& partition : member.partitions) progress.rows[partition].member = &member;
-  }
-  std::vector<TopicPartition> partitions;
-  std::set<std::string> topics;
-  for (const auto& [partition, row] : progress.rows) {
-    partitions.push_back(partition);
-    topics.insert(partition.topic);
-  }
-  SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector(topics.begin(), topics.end())));
-  SYNOD_ASSIGN_OR_RETURN(const KnownOffsets known, KnownOffsetsOf(brokers, partitions));
-  const auto& [starts, ends] = known;
-  std::set<std::string> deleted;
-  for (const auto& [name, topic] : brokers.metadata().topics) {
-    absl::Status status = BrokerStatus(topic.error_code, name);
-    if (absl::IsUnavailable(status)) return status;
-    if (absl::IsNotFound(status)) deleted.insert(name);
-    for (const auto& [id, partition] : topic.partitions)
-      progress.lag.unassigned += progress.rows.contains({name, id}) ? 0 : 1;
-  }
-  for (auto& [partition, row] : progress.rows) {
-    if (starts.offsets.contains(partition) && ends.offsets.contains(partition)) {
-      row.start = starts.offsets.at(partition);
-      row.end = ends.offsets.at(partition);
-      row.lag = broker::LagOf(row.committed, *row.start, ends.EndOfRecords(partition));
-    }
-    if (!deleted.contains(partition.topic)) progress.lag.Add(row.lag, row.committed.has_value());
-  }
-  return progress;
-}
-
-// The coordinator counts a share group's lag, because records after the start offset may be finished.
-absl::StatusOr<GroupProgress> ShareProgressOf(BrokerConnections& brokers, const std::string& name) {
-  SYNOD_ASSIGN_OR_RETURN(const kafka::ShareOffsets offsets, ShareOffsetsOf(brokers, name));
-  Offsets all;
-  for (const auto& [partition, offset] : offsets.partitions) all[partition] = 0;
-  SYNOD_ASSIGN_OR_RETURN(GroupProgress progress, ProgressOf(brokers, {}, all));  // for the ends of the logs
-  for (auto& [partition, row] : progress.rows) {
-    row.share = offsets.partitions.at(partition);
-    row.committed = row.share.start;
-    row.lag.reset();
-  }
-  progress.share = offsets.Totals();
-  progress.lag = progress.share->lag;
-  return progress;
 }
 
 std::string DescriptionJson(const std::string& name, const GroupDescription& group, const GroupProgress& progress) {
@@ -159,7 +117,7 @@ std::string DescriptionJson(const std::string& name, const GroupDescription& gro
                     {"group_protocol", group.group_protocol.empty() ? JsonValue() : JsonValue(group.group_protocol)},
                     {"coordinator", group.coordinator},
                     {"partitions", partitions},
-                    {"members", members},
+                    {"members", group.members_hidden ? JsonValue() : members},
                     {"lag", NumberOrNull(progress.lag.total())},
                     {"lag_details",
                      {{"known", progress.lag.unread},
@@ -179,7 +137,9 @@ std::string CountedAs(int64_t count, const char* singular, const char* plural) {
 }
 
 // What the total does not say.
-std::string LagNotes(const broker::GroupLag& lag, const std::optional<kafka::ShareTotals>& share) {
+std::string LagNotes(const GroupProgress& progress) {
+  const broker::GroupLag& lag = progress.lag;
+  const std::optional<kafka::ShareTotals>& share = progress.share;
   std::string notes;
   const auto note = [&notes](int64_t count, const char* singular, const char* plural, const char* rest) {
     if (count > 0) absl::StrAppend(&notes, CountedAs(count, singular, plural), rest, "\n");
@@ -191,7 +151,8 @@ std::string LagNotes(const broker::GroupLag& lag, const std::optional<kafka::Sha
        share ? " deleted before the group had finished." : " deleted before the group read that far.");
   note(totals.failed, "partition is", "partitions are",
        " not delivered, because the stored progress cannot be read; use `synod group reset-offsets`.");
-  note(lag.unknown - totals.failed, "partition has", "partitions have",
+  note(progress.hidden, "partition has", "partitions have", " an unknown lag, because you may not describe the topic.");
+  note(lag.unknown - totals.failed - progress.hidden, "partition has", "partitions have",
        " an unknown lag, because no leader told the offsets; see `synod health`.");
   note(lag.uncommitted, "partition has", "partitions have",
        share ? " no start offset yet; share.auto.offset.reset will choose it."
@@ -221,15 +182,17 @@ void PrintDescription(Environment& env, const std::string& name, const GroupDesc
   for (const kafka::Member& member : group.members)
     table.push_back({member.id, member.client_id, member.host, absl::StrCat(member.partitions.size())});
   if (!group.members.empty()) env.io.out << AlignedTable(table) << "\n";
-  env.io.out << LagNotes(progress.lag, progress.share) << env.Shown(name) << ": " << group.state << ", "
-             << group.members.size() << (group.members.size() == 1 ? " member" : " members");
+  env.io.out << LagNotes(progress) << env.Shown(name) << ": " << group.state << ", "
+             << (group.members_hidden ? "hidden members" : Counted(group.members.size(), "member"));
   if (!group.assignor.empty()) env.io.out << " (" << env.Shown(group.assignor) << ")";
   env.io.out << (group.group_protocol == kafka::kConsumerProtocol ? ", group.protocol=consumer, " : ", ");
   if (progress.share) env.io.out << "share group, ";
   if (!progress.share && group.type != kafka::kConsumerGroupType) {
     env.io.out << "protocol type " << env.Shown(group.type);
   } else if (rows.empty()) {
-    env.io.out << (progress.share ? "no topics" : "nothing committed yet");
+    env.io.out << (progress.share ? "no topics" : "nothing committed yet in topics") << " that you may describe";
+  } else if (progress.lag.unknown > 0 && progress.lag.unread == 0) {
+    env.io.out << "lag unknown";
   } else {
     env.io.out << (progress.lag.unknown > 0 ? "at least " : "") << CountedAs(progress.lag.unread, "record", "records")
                << " behind";
@@ -248,15 +211,22 @@ int Describe(Environment& env, const std::string& name) {
   const absl::StatusOr<Offsets> committed = share ? Offsets() : CommittedOffsets(*access.brokers, name);
   if (!committed.ok()) return FailBrokers(env, committed.status());
   if (group->state == kNobody && committed->empty()) return NoSuchGroup(env, name);
-  const auto progress =
-      share ? ShareProgressOf(*access.brokers, name) : ProgressOf(*access.brokers, *group, *committed);
+  auto progress = share ? ShareProgressOf(*access.brokers, name) : ProgressOf(*access.brokers, *group, *committed);
   if (!progress.ok()) return FailBrokers(env, progress.status());
-  if (!share) AddGroupProtocol(*access.brokers, name, &*group);
+  // At least one partition is not in the list.
+  if (group->members_hidden) {
+    progress->lag.Add(std::nullopt, /*committed=*/false);
+    ++progress->hidden;
+  }
+  if (!share || group->members_hidden) AddGroupProtocol(*access.brokers, name, &*group);
   if (env.settings.json) {
     env.io.out << DescriptionJson(name, *group, *progress) << std::endl;
   } else {
     PrintDescription(env, name, *group, *progress);
   }
+  if (group->members_hidden)
+    WarnOfResult(env, "NotAuthorized",
+                 "the members and some partitions are left out, because this user lacks Describe on one of the topics");
   return kExitOk;
 }
 
@@ -266,27 +236,56 @@ struct DeleteOptions {
   bool force = false;
 };
 
-int DeleteTopicProgress(Environment& env, BrokerConnections& brokers, const DeleteOptions& o,
-                        const std::string& topic) {
+// The partitions whose offsets --topic deletes from a consumer group.
+absl::StatusOr<std::vector<int32_t>> PartitionsToForget(BrokerConnections& brokers, const std::string& group,
+                                                        const TopicChoice& choice) {
+  SYNOD_RETURN_IF_ERROR(brokers.Topic(choice.topic).status());
+  SYNOD_ASSIGN_OR_RETURN(const Offsets committed, CommittedOffsets(brokers, group));
+  const auto missing = [&group](const std::string& what) {
+    return absl::FailedPreconditionError(absl::StrCat("group ", group, " has no committed offset for ", what,
+                                                      "; `synod group describe ", group, "` lists its offsets"));
+  };
+  for (const int32_t id : choice.partitions) {
+    if (!committed.contains({choice.topic, id})) return missing(ToString({choice.topic, id}));
+  }
+  std::vector<int32_t> ids;
+  for (const auto& [partition, offset] : committed) {
+    if (partition.topic == choice.topic &&
+        (choice.partitions.empty() || choice.partitions.contains(partition.partition)))
+      ids.push_back(partition.partition);
+  }
+  if (ids.empty()) return missing(choice.topic);
+  return ids;
+}
+
+int DeleteTopicProgress(Environment& env, BrokerConnections& brokers, const DeleteOptions& o) {
+  const auto choice = ParseTopicChoice(*o.topic);
+  if (!choice.ok()) return env.UsageError(std::string(choice.status().message()));
+  const std::string& topic = choice->topic;
   const auto group = DescribeGroup(brokers, o.group);
   if (!group.ok()) return FailBrokers(env, group.status());
   if (group->state == kNobody) return NoSuchGroup(env, o.group);
-  if (!group->is_share()) return env.Refuse(o.group + " is not a share group, so --topic does not apply to it");
-  const std::string what = absl::StrCat("the progress of ", o.group, " in ", topic);
+  const bool share = group->is_share();
+  if (share && !choice->partitions.empty())
+    return env.Refuse(absl::StrCat(o.group, " is a share group, which forgets only whole topics; use --topic ", topic));
+  const auto partitions = share ? std::vector<int32_t>() : PartitionsToForget(brokers, o.group, *choice);
+  if (!partitions.ok()) return FailBrokers(env, partitions.status(), topic);
+  const std::string what = absl::StrCat(share ? "the progress of " : "the offsets of ", o.group, " in ", *o.topic);
   if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete " + what + "?"))
     return env.Refuse("nothing was deleted");
-  if (const absl::Status deleted = DeleteShareTopic(brokers, o.group, topic); !deleted.ok())
-    return FailChange(env, deleted);
-  env.io.out << (env.settings.json ? JsonText({{"group", o.group}, {"topic", topic}, {"deleted", true}})
-                                   : env.Shown("Deleted " + what))
-             << std::endl;
+  const absl::Status deleted =
+      share ? DeleteShareTopic(brokers, o.group, topic) : DeleteOffsets(brokers, o.group, topic, *partitions);
+  if (!deleted.ok()) return FailChange(env, deleted);
+  JsonValue json = {{"group", o.group}, {"topic", topic}, {"deleted", true}};
+  if (!share) json["partitions"] = *partitions;
+  env.io.out << (env.settings.json ? JsonText(json) : env.Shown("Deleted " + what)) << std::endl;
   return kExitOk;
 }
 
 int Delete(Environment& env, const DeleteOptions& o) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
-  if (o.topic) return DeleteTopicProgress(env, *access.brokers, o, *o.topic);
+  if (o.topic) return DeleteTopicProgress(env, *access.brokers, o);
   if (env.io.in_is_terminal && !o.force && !env.Confirm("Delete the group " + o.group + " and its committed offsets?"))
     return env.Refuse("nothing was deleted");
   const absl::Status deleted = DeleteGroup(*access.brokers, o.group);
@@ -311,10 +310,10 @@ void AddGroup(CLI::App& app, Environment& env, Run& run) {
       "  synod group reset-offsets billing --to-datetime 2026-12-19T08:30\n"
       "  synod group reset-offsets billing --topic orders:0,2 --shift-by -100 --execute\n"
       "  synod group reset-offsets jobs --share --topic orders --to-earliest --execute\n"
-      "  synod group config jobs --config share.record.lock.duration.ms=45s\n  synod group delete billing");
-  group->add_subcommand("list", "List the groups with their states and protocol types")->callback([&env, &run] {
-    run = [&env] { return ListGroups(env); };
-  });
+      "  synod group config jobs --config share.record.lock.duration.ms=45s\n"
+      "  synod group delete billing --topic orders\n  synod group delete billing");
+  group->add_subcommand("list", "List the groups with their states, protocol types and total lag")
+      ->callback([&env, &run] { run = [&env] { return ListGroups(env); }; });
   auto described = std::make_shared<std::string>();
   CLI::App* describe =
       group->add_subcommand("describe", "Print the members of a group and its committed offset and lag per partition");
@@ -325,7 +324,9 @@ void AddGroup(CLI::App& app, Environment& env, Run& run) {
   auto deleted = std::make_shared<DeleteOptions>();
   CLI::App* remove = group->add_subcommand("delete", "Delete a group that has no members, and its committed offsets");
   remove->add_option("GROUP", deleted->group, "Group ID")->required();
-  remove->add_option("--topic", deleted->topic, "Keep this share group, and delete only its progress in this topic");
+  remove->add_option(
+      "--topic", deleted->topic,
+      "Keep the group, and delete only its offsets in TOPIC or TOPIC:0,2, which no member may be reading");
   remove->add_flag("-f,--force", deleted->force, "Do not ask for confirmation on a terminal");
   remove->callback([deleted, &env, &run] { run = [deleted, &env] { return Delete(env, *deleted); }; });
 }

@@ -102,6 +102,7 @@ int Reset(Environment& env, const ResetOptions& o) {
   if (!group->members.empty())
     return env.Refuse(absl::StrCat(o.group, " has ", group->members.size(),
                                    " active members; stop them before you reset its offsets"));
+  if (group->members_hidden) return env.Refuse(o.group + " has active members; stop them before you reset its offsets");
   const auto positions = PositionsOfGroup(*access.brokers, o.group, group->is_share());
   if (!positions.ok()) return FailBrokers(env, positions.status());
   const Offsets& committed = positions->committed;

@@ -12,14 +12,6 @@
 namespace synod::cli {
 namespace {
 
-absl::StatusOr<int32_t> GroupCoordinator(BrokerConnections& brokers, const std::string& group) {
-  SYNOD_ASSIGN_OR_RETURN(const kafka::Coordinator found, brokers.AskAny([&](auto& to) {
-    return kafka::FindCoordinator(to, kafka::CoordinatorType::kGroup, group);
-  }));
-  SYNOD_RETURN_IF_ERROR(BrokerStatus(found.error_code, "group " + group));
-  return found.id;
-}
-
 // Repeats `query` while the coordinator is gone, moving or loading. Its result has an error_code.
 template <typename Query>
 auto AskGroupCoordinator(BrokerConnections& brokers, const std::string& group, const Query& query,
@@ -46,11 +38,20 @@ absl::Status FirstPartitionError(const kafka::PartitionErrors& errors) {
 
 }  // namespace
 
+absl::StatusOr<int32_t> GroupCoordinator(BrokerConnections& brokers, const std::string& group) {
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Coordinator found, brokers.AskAny([&](auto& to) {
+    return kafka::FindCoordinator(to, kafka::CoordinatorType::kGroup, group);
+  }));
+  SYNOD_RETURN_IF_ERROR(BrokerStatus(found.error_code, "group " + group));
+  return found.id;
+}
+
 GroupList ListGroups(BrokerConnections& brokers) {
   GroupList out;
   for (const auto& [id, broker] : brokers.metadata().brokers) {
     auto groups = brokers.Ask(id, &kafka::ListGroups);
     if (groups.ok()) {
+      for (const auto& [name, group] : *groups) out.coordinators.try_emplace(name, id);
       out.groups.merge(*groups);
     } else {
       out.failures.emplace_back(groups.status().message());
@@ -63,11 +64,13 @@ GroupList ListGroups(BrokerConnections& brokers) {
 }
 
 absl::StatusOr<GroupDescription> DescribeGroup(BrokerConnections& brokers, const std::string& name) {
-  bool share = false;
+  bool share = false, members_hidden = false;
   const auto query = [&](kafka::KafkaConnection& to) {
     auto found = OnlyGroup(kafka::DescribeGroups(to, {&name, 1}));
     if (!found.ok() || found->error_code != 0 || found->state != "Dead") return found;
     found = OnlyGroup(kafka::DescribeShareGroups(to, {&name, 1}));
+    members_hidden = found.ok() && found->error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed);
+    if (members_hidden) found->error_code = 0;
     share = found.ok() && found->error_code == 0 && found->type == kafka::kShareProtocol;
     return found;
   };
@@ -76,7 +79,7 @@ absl::StatusOr<GroupDescription> DescribeGroup(BrokerConnections& brokers, const
   if (group.type.empty()) group.type = kafka::kConsumerGroupType;
   std::sort(group.members.begin(), group.members.end(),
             [](const auto& a, const auto& b) { return std::tie(a.client_id, a.id) < std::tie(b.client_id, b.id); });
-  return GroupDescription{std::move(group), coordinator, share ? kafka::kShareProtocol : ""};
+  return GroupDescription{std::move(group), coordinator, share ? kafka::kShareProtocol : "", members_hidden};
 }
 
 absl::StatusOr<Offsets> CommittedOffsets(BrokerConnections& brokers, const std::string& group) {
@@ -123,6 +126,22 @@ absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const st
     return own;
   };
   return brokers.Retry([&] { return RetryIfUnavailable(attempt()); });
+}
+
+absl::Status DeleteOffsets(BrokerConnections& brokers, const std::string& group, const std::string& topic,
+                           const std::vector<int32_t>& partitions) {
+  using enum broker::ErrorCode;
+  SYNOD_ASSIGN_OR_RETURN(
+      const kafka::Outcome outcome,
+      brokers.SendOnce([&] { return GroupCoordinator(brokers, group); },
+                       [&](auto& to) { return kafka::DeleteOffsets(to, group, topic, partitions); }));
+  const auto error = static_cast<broker::ErrorCode>(outcome.error_code);
+  if (error == kGroupSubscribedToTopic || error == kNonEmptyGroup)
+    return absl::FailedPreconditionError(
+        absl::StrCat("group ", group, " has members that may read ", topic, "; stop them first"));
+  absl::Status status = BrokerStatus(outcome.error_code, absl::StrCat("group ", group, ", topic ", topic));
+  if (error != kGroupAuthorizationFailed && error != kTopicAuthorizationFailed) return status;
+  return {status.code(), absl::StrCat(status.message(), "; this user needs Delete on the group and Read on the topic")};
 }
 
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -17,9 +18,13 @@ inline constexpr char kShareStartAdvice[] =
     "So that a share group skips nothing, run `synod group reset-offsets GROUP --share --topic TOPIC --to-earliest "
     "--execute` (or --to-datetime) before its workers start";
 
+// Asks once. Unavailable: it has none now. FailedPrecondition: the user may not describe the group.
+absl::StatusOr<int32_t> GroupCoordinator(BrokerConnections& brokers, const std::string& group);
+
 struct GroupList {
   kafka::ListedGroups groups;
-  std::vector<std::string> failures;  // of brokers whose groups are missing
+  std::map<std::string, int32_t> coordinators;  // of each of the groups
+  std::vector<std::string> failures;            // of brokers whose groups are missing
 };
 GroupList ListGroups(BrokerConnections& brokers);
 
@@ -27,6 +32,7 @@ GroupList ListGroups(BrokerConnections& brokers);
 struct GroupDescription : kafka::GroupDescription {
   int32_t coordinator = -1;
   std::string group_protocol = {};  // empty: unknown
+  bool members_hidden = false;      // they read a topic that the user may not describe; the state is then unknown too
 
   bool is_share() const { return group_protocol == kafka::kShareProtocol; }
 };
@@ -40,6 +46,9 @@ absl::Status CommitOffsets(BrokerConnections& brokers, const std::string& group,
 // The same for the partitions for which the group has no offset. Returns the offsets that it has for the others.
 absl::StatusOr<Offsets> CommitAbsentOffsets(BrokerConnections& brokers, const std::string& group,
                                             const Offsets& offsets, const kafka::OffsetMetadata& metadata);
+// FailedPrecondition: a member subscribes to the topic, or a right is missing.
+absl::Status DeleteOffsets(BrokerConnections& brokers, const std::string& group, const std::string& topic,
+                           const std::vector<int32_t>& partitions);
 // With all it has committed. NotFound; FailedPrecondition: it has members.
 absl::Status DeleteGroup(BrokerConnections& brokers, const std::string& group);
 

@@ -138,6 +138,21 @@ absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, cons
   return errors;
 }
 
+absl::StatusOr<Outcome> DeleteOffsets(KafkaConnection& coordinator, const std::string& group, const std::string& topic,
+                                      const std::vector<int32_t>& partitions) {
+  broker::protocol::OffsetDeleteRequest request;
+  request.group_id = group;
+  request.topics.push_back({topic, {}});
+  for (const int32_t partition : partitions) request.topics[0].partitions.push_back({partition});
+  SYNOD_ASSIGN_OR_RETURN(const auto response, Call(coordinator, request));
+  if (response.error_code != 0) return Outcome{response.error_code};
+  SYNOD_RETURN_IF_ERROR(CheckOneResult(response.topics.size()));
+  for (const auto& partition : response.topics[0].partitions) {
+    if (partition.error_code != 0) return Outcome{partition.error_code};
+  }
+  return Outcome();
+}
+
 absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group) {
   SYNOD_ASSIGN_OR_RETURN(const auto response, Call(coordinator, broker::protocol::DeleteGroupsRequest{{group}}));
   return OnlyOutcome(response.results);

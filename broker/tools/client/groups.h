@@ -79,6 +79,9 @@ absl::StatusOr<std::map<std::string, Committed>> FetchCommitted(KafkaConnection&
 absl::StatusOr<PartitionErrors> CommitOffsets(KafkaConnection& coordinator, const std::string& group,
                                               const Offsets& offsets, const OffsetMetadata& metadata = {},
                                               int32_t generation = -1);
+// The outcome is the group's error, or else that of the first partition that has one.
+absl::StatusOr<Outcome> DeleteOffsets(KafkaConnection& coordinator, const std::string& group, const std::string& topic,
+                                      const std::vector<int32_t>& partitions);
 absl::StatusOr<Outcome> DeleteGroup(KafkaConnection& coordinator, const std::string& group);
 
 }  // namespace synod::kafka
