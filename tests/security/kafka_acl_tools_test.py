@@ -1,12 +1,15 @@
 """A14: Kafka's kafka-acls and kafka-configs tools, `synod topic acl`, and a transactional producer."""
+import contextlib
 import json
 import os
 import subprocess
 import sys
 
+from tests import BIN
 from tests.harness import drivers
 from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
-from tests.harness.kafka_requests import DENIALS, create_topics, grant, listed
+from tests.harness.kafka_requests import DENIALS, create_topics, grant, listed, revoke, wait_for_coordinator
+from tests.harness.kafka_wire import errors
 from tests.harness.report import raises
 from tests.security import kafka_site
 from tests.security.kafka_acl_site import connect, start
@@ -108,6 +111,82 @@ def test_synod_topic_acl(site):
     check("AUTHORIZATION_FAILED" in synod("bob", "transaction describe x", code=1).stderr, "the ACL is gone")
 
 
+def test_commands_of_a_user_with_few_rights(site):
+    (broker,) = start(site)
+    admin, children = connect(broker, "admin"), []
+    create_topics(admin, "orders", "secret")
+
+    def synod(user, command, **options):
+        return site.synod("--command-config", client_properties(site, user), *command.split(), **options)
+
+    def started(command):
+        words = ["--servers", site.connect_string(), "--command-config", client_properties(site, "bob"), *command.split()]
+        children.append(subprocess.Popen([os.path.join(BIN, "synod"), *words], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                         stderr=subprocess.PIPE, bufsize=0))
+        return children[-1]
+
+    def is_refused(child, reason):
+        code, said = child.wait(DEADLINE_SECONDS), child.stderr.read().decode()
+        check(code == 1 and reason in said, f"{child.args} exited with {code}: {said}")
+
+    def feed(child):
+        with contextlib.suppress(BrokenPipeError):
+            child.stdin.write(b"more\n")
+        return child.poll() is not None
+
+    for topic in ("orders", "secret"):
+        synod("admin", f"produce {topic} one")
+        synod("admin", f"group reset-offsets of-{topic} --topic {topic} --to-earliest --execute")
+    grant(admin, "Allow bob Describe Topic orders", "Allow bob Describe Group of-*", "Allow alice Describe Cluster")
+    described = synod("bob", "topic describe orders")
+    check("END" in described.stdout and "lacks DescribeConfigs" in described.stderr, described)
+    described = synod("bob", "--json topic describe orders")
+    topic = json.loads(described.stdout)
+    equal((topic["partitions"][0]["end_offset"], topic["settings"], json.loads(described.stderr)["warning"]), (1, None, "NotAuthorized"))
+    check("END" in synod("bob", "topic describe orders --settings", code=1).stdout, "the rest is shown")
+    for command in ("topic list", "broker list", "transaction list", "group describe of-orders", "group describe of-secret"):
+        synod("bob", command)
+    for user, in_json, in_table in (("bob", [1, None], ["1", "-"]), ("alice", [None, None], ["unknown", "unknown"])):
+        equal([json.loads(line)["lag"] for line in synod(user, "--json group list").stdout.splitlines()], in_json)
+        equal([line.split()[-1] for line in synod(user, "group list").stdout.splitlines()[1:]], in_table)
+    check("needs Delete" in synod("bob", "group delete of-orders --topic orders", code=1).stderr, "the missing right")
+    wait_for_coordinator(admin, "of-jobs")
+    for topic in ("orders", "secret"):
+        equal(errors(admin.ask("ShareGroupHeartbeat", group_id="of-jobs", member_id=topic, subscribed_topic_names=[topic])), set())
+    check("Stable, hidden members, share group, lag unknown" in synod("bob", "group describe of-jobs").stdout, "what bob may see")
+    check(["of-jobs", "Stable", "share", "share", "unknown"] in map(str.split, synod("bob", "group list").stdout.splitlines()), "the list")
+
+    try:
+        for right in ("Describe", "Write"):  # the second gets bob a producer ID
+            grant(admin, f"Allow bob {right} Topic other")
+            writer = started("produce orders")
+            eventually(lambda writer=writer: feed(writer), "a producer stops although its input does not end", DEADLINE_SECONDS)
+            is_refused(writer, "needs Write")
+        is_refused(started("consume orders"), "topic orders: Broker: Topic authorization failed")
+        grant(admin, "Allow bob Read Topic orders", "Allow bob Read Group mine")
+        alone = synod("bob", "consume orders -e")
+        equal((alone.stdout, alone.stderr), ("one\n", ""), "without a group")
+        for words in ("-g other", "-g other -p 0", "-g of-orders", "-g of-orders -p 0", "-g of-orders -p 0 -e"):
+            is_refused(started(f"consume orders {words}"), "Group authorization failed")
+        member, reader = started("consume orders -g mine"), started("consume orders")
+        equal([child.stdout.readline() for child in (member, reader)], [b"one\n"] * 2)
+        revoke(admin, "Allow bob Read Group mine")
+        synod("admin", "produce orders two")
+        is_refused(member, "group mine: Broker: Group authorization failed")
+        revoke(admin)
+        is_refused(reader, "Topic authorization failed")
+
+        grant(admin, "Allow bob Read Topic orders")
+        reader = started("consume orders")
+        equal(reader.stdout.readline(), b"one\n")
+        broker.stop()
+        start(site, kafka_site.plain("SASL_PLAINTEXT", "admin"))
+        is_refused(reader, "refused the credentials")
+    finally:
+        for child in children:
+            child.kill()
+
+
 def test_a_transaction_needs_each_permission(site):
     """With a topic on each of two brokers, so that the brokers' own requests cross an authenticated connection."""
     brokers = start(site, numbers=(1, 2))
@@ -137,4 +216,4 @@ def test_a_transaction_needs_each_permission(site):
 
 if __name__ == "__main__":
     sys.exit(main("kafka_acl_tools", [test_kafka_acls_tool, test_kafka_configs_tool, test_synod_topic_acl,
-                                      test_a_transaction_needs_each_permission]))
+                                      test_commands_of_a_user_with_few_rights, test_a_transaction_needs_each_permission]))

@@ -4,34 +4,24 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
+#include "broker/tools/cli/consume_end.h"
+#include "broker/tools/cli/consume_options.h"
+#include "broker/tools/cli/consume_refusals.h"
+#include "broker/tools/cli/consume_start.h"
 #include "broker/tools/cli/kafka_client.h"
-#include "broker/tools/cli/kafka_topics.h"
-#include "broker/tools/cli/last_records.h"
+#include "broker/tools/cli/log_position.h"
 #include "broker/tools/cli/long_commands.h"
 #include "broker/tools/cli/record_text.h"
+#include "broker/tools/cli/result_warning.h"
 #include "broker/tools/client/record_filter.h"
 #include "broker/tools/schemas/record_decoder.h"
 #include "coordinator/cli/interrupts.h"
-#include "coordinator/cli/json_output.h"
 
 namespace synod::cli {
 namespace {
-
-struct ConsumeOptions {
-  std::string topic, group, schema_registry;
-  std::string from = "beginning";
-  std::string isolation = "read_committed";
-  std::vector<int32_t> partitions;
-  int64_t count = 0;  // 0: no end
-  std::optional<std::string> key_separator, format;
-  bool until_end = false;
-  bool escapes = false;
-  kafka::RecordFilter filter;
-};
 
 client::Data ToData(const void* bytes, size_t size) {
   if (bytes == nullptr) return std::nullopt;
@@ -70,12 +60,6 @@ bool RecordMatches(kafka::RecordMatcher& matcher, const Record& record) {
   return matcher.Finish();
 }
 
-// Unlike a notice, it is also printed with --json: the result is not all that it seems to be.
-void WarnOfResult(Environment& env, const char* name, const std::string& message) {
-  env.Notice(message);
-  if (env.settings.json) env.io.err << JsonText({{"warning", name}, {"message", message}}) << std::endl;
-}
-
 std::optional<schemas::Framed> FramingOfField(const Record& record, bool is_key) {
   std::string prefix;
   for (const auto& [name, value] : record.headers) {
@@ -91,27 +75,27 @@ std::optional<schemas::Framed> FramingOfField(const Record& record, bool is_key)
 class Reader {
  public:
   // `decoder` may be null.
-  Reader(Environment& env, const ConsumeOptions& o, KafkaClient& client, schemas::RecordDecoder* decoder)
-      : env_(env), o_(o), client_(client), decoder_(decoder) {}
-
-  // Where each partition has ended, if that is why Run has returned.
-  Offsets Ends() const { return o_.until_end && AllAtEnd() ? at_end_ : Offsets(); }
+  Reader(Environment& env, const ConsumeOptions& o, const BrokerConnections& brokers, KafkaClient& client,
+         ConsumeEnd& end, schemas::RecordDecoder* decoder)
+      : env_(env), o_(o), brokers_(brokers), client_(client), end_(end), decoder_(decoder) {}
 
   int Run() {
     Interrupts interrupts;
     std::optional<int> code;
-    while (!code.has_value() && !interrupts.interrupted()) {
+    for (int64_t polls = 1; !code.has_value() && !interrupts.interrupted(); ++polls) {
       KafkaMessage message(rd_kafka_consumer_poll(client_.handle(), 0));
-      if (message == nullptr) {
+      const bool waited = message == nullptr;
+      if (waited) {
         // Nothing more waits: what was printed is shown before we do.
         if (!Flush()) break;
         message.reset(rd_kafka_consumer_poll(client_.handle(), 100));
       }
-      if (message != nullptr) {
-        code = Take(*message);
-      } else {
-        TellTrouble();
-      }
+      const bool idle = message == nullptr;
+      code = idle ? ExitAtEnd() : Take(*message);
+      // Asking takes a lock, so it is not done for each record of a backlog.
+      if (!code.has_value() && (waited || polls % 1024 == 0))
+        code = ExitIfRefused(TakeBackgroundRefusal(client_, o_, brokers_));
+      if (!code.has_value() && idle) TellTrouble();
     }
     Flush();
     // Without a registry, other binary data can look like a schema ID.
@@ -124,19 +108,35 @@ class Reader {
   }
 
  private:
-  // The exit code if that was all.
+  // These return the exit code if that was all.
+  std::optional<int> ExitAtEnd() {
+    const absl::StatusOr<bool> reached = end_.Reached();
+    if (!reached.ok()) return FailBrokers(env_, reached.status(), o_.topic);
+    return *reached ? std::optional(kExitOk) : std::nullopt;
+  }
+
+  std::optional<int> ExitIfRefused(const absl::Status& refusal) {
+    return refusal.ok() ? std::nullopt : std::optional(FailBrokers(env_, refusal, o_.topic));
+  }
+
+  std::optional<int> TakeError(const rd_kafka_message_t& message) {
+    // Without --group, librdkafka still looks for the coordinator of a group that it never uses.
+    if (o_.group.empty() && message.rkt == nullptr) return std::nullopt;
+    const absl::Status refusal = ConsumerRefusal(message.err, o_);
+    if (refusal.ok()) env_.Notice(absl::StrCat(KafkaStatus(message.err, o_.topic).message(), "; continuing"));
+    return ExitIfRefused(refusal);
+  }
+
   std::optional<int> Take(const rd_kafka_message_t& message) {
-    if (message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
-      const TopicPartition partition{rd_kafka_topic_name(message.rkt), message.partition};
+    const bool at_end = message.err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+    if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR && !at_end) return TakeError(message);
+    const TopicPartition partition{o_.topic, message.partition};
+    if (end_.stopped(partition)) return std::nullopt;
+    if (at_end) end_.OnEndOfLog(partition, message.offset);
+    if (at_end || !end_.Admit(partition, rd_kafka_message_timestamp(&message, nullptr))) {
       // The group's position passes aborted records and markers too, or they would count as its lag.
-      at_end_[partition] = read_[partition] = message.offset;
-      return o_.until_end && AllAtEnd() ? std::optional(kExitOk) : std::nullopt;
-    }
-    if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      const absl::Status status = KafkaStatus(message.err, o_.topic);
-      if (absl::IsNotFound(status)) return FailBrokers(env_, status, o_.topic);
-      env_.Notice(absl::StrCat(status.message(), "; continuing"));
-      return std::nullopt;
+      read_[partition] = message.offset;
+      return ExitAtEnd();
     }
     Record record = ToRecord(message);
     const absl::Status searchable = Decode(&record);
@@ -146,9 +146,7 @@ class Reader {
           absl::StrCat(searchable.message(), "; stopped, so that the group skips no record that may match")));
     }
     unsearched_ += !matches && !searchable.ok() ? 1 : 0;
-    const TopicPartition partition{record.topic, record.partition};
     read_[partition] = record.offset + 1;
-    at_end_.erase(partition);
     told_ = false;
     if (!matches) return std::nullopt;
     if (env_.settings.json) {
@@ -186,16 +184,6 @@ class Reader {
     return searchable;
   }
 
-  bool AllAtEnd() const {
-    rd_kafka_topic_partition_list_t* assigned = nullptr;
-    if (rd_kafka_assignment(client_.handle(), &assigned) != RD_KAFKA_RESP_ERR_NO_ERROR) return false;
-    const PartitionList list(assigned);
-    for (int i = 0; i < list->cnt; ++i) {
-      if (at_end_.count({list->elems[i].topic, list->elems[i].partition}) == 0) return false;
-    }
-    return list->cnt > 0;
-  }
-
   // Only what has left this process counts as read by the group. False: the output takes no more.
   bool Flush() {
     if (!env_.io.out.flush()) return false;
@@ -217,132 +205,62 @@ class Reader {
 
   Environment& env_;
   const ConsumeOptions& o_;
+  const BrokerConnections& brokers_;
   KafkaClient& client_;
+  ConsumeEnd& end_;
   schemas::RecordDecoder* const decoder_;
   std::set<std::string> undecoded_keys_, undecoded_values_;  // the schema IDs that were reported
   kafka::RecordMatcher matcher_{o_.filter};
   Offsets read_;  // printed or filtered out since the last flush: the next offset of each
-  Offsets at_end_;
   int64_t seen_ = 0, unsearched_ = 0;
   bool told_ = false;
 };
 
-std::string PartitionsText(const std::vector<int32_t>& ids) {
-  if (ids.size() > 10) return absl::StrCat(ids.size(), " partitions");
-  return absl::StrCat(ids.size() == 1 ? "partition " : "partitions ", absl::StrJoin(ids, ", "));
-}
-
-// Says where reading starts instead, if `offset` is not in the logs of some partitions.
-void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<TopicPartition, LogRange>& logs) {
-  std::vector<int32_t> past_end, deleted;
-  for (const auto& [partition, log] : logs) {
-    if (offset > log.end) past_end.push_back(partition.partition);
-    if (offset < log.first) deleted.push_back(partition.partition);
-  }
-  // A number this large is more likely a Unix time.
-  const std::string advice = offset < 1'000'000'000 ? "" : absl::StrCat("; if it is a time, use --from @", offset);
-  if (!past_end.empty())
-    env.Notice(absl::StrCat("offset ", offset, " is past the end of ", PartitionsText(past_end),
-                            ", so reading starts at the end", advice));
-  if (!deleted.empty())
-    env.Notice(absl::StrCat("offset ", offset, " was deleted from ", PartitionsText(deleted),
-                            ", so reading starts at the oldest record"));
-}
-
-kafka::Isolation IsolationOf(const ConsumeOptions& o) {
-  return o.isolation == "read_committed" ? kafka::Isolation::kReadCommitted : kafka::Isolation::kReadUncommitted;
-}
-
-// Moves the starts, which are `count` offsets before the ends of the logs, back to `count` records before them.
-void StartAtLastRecords(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers,
-                        const std::map<TopicPartition, LogRange>& logs, int64_t count, Offsets* starts) {
-  for (const auto& [partition, log] : logs) {
-    const auto start = StartOfLastRecords(brokers, partition, log, count, IsolationOf(o));
-    if (start.ok()) {
-      (*starts)[partition] = *start;
-    } else {
-      env.Notice(absl::StrCat("cannot count the records of ", ToString(partition), " (", start.status().message(),
-                              "), so reading starts ", count, " offsets before the end"));
-    }
-  }
-}
-
-// All partitions, or those named, from where the group is or else from `from`.
-int Assign(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers, KafkaClient& client,
-           const kafka::Topic& topic, LogPosition from) {
-  std::vector<TopicPartition> partitions;
-  for (const auto& [id, partition] : topic.partitions) {
-    if (o.partitions.empty()) partitions.push_back({o.topic, id});
-  }
-  for (const int32_t id : o.partitions) {
-    if (id >= static_cast<int32_t>(topic.partitions.size()))
-      return env.Refuse(
-          absl::StrCat(o.topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
-    partitions.push_back({o.topic, id});
-  }
-  const bool by_time = from.kind == LogPosition::Kind::kTime;
-  auto logs = LogsOf(brokers, partitions, by_time ? std::optional(from.value) : std::nullopt, IsolationOf(o));
-  if (!logs.ok()) return FailBrokers(env, logs.status(), o.topic);
-  Offsets start;
-  for (const TopicPartition& partition : partitions) start[partition] = RD_KAFKA_OFFSET_INVALID;
-  const PartitionList committed = ToList(start);
-  const auto asked = o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR
-                                     : rd_kafka_committed(client.handle(), committed.get(), brokers.timeout_ms());
-  if (asked != RD_KAFKA_RESP_ERR_NO_ERROR) return FailBrokers(env, KafkaStatus(asked, "group " + o.group));
-  std::map<TopicPartition, LogRange> without_commit;
-  for (const TopicPartition& partition : partitions) {
-    const auto log = logs->find(partition);
-    if (log == logs->end())
-      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader to read from"));
-    const auto* const present =
-        rd_kafka_topic_partition_list_find(committed.get(), partition.topic.c_str(), partition.partition);
-    start[partition] = present->offset >= 0 ? present->offset : *Resolve(from, log->second);
-    if (present->offset < 0) without_commit.insert(*log);
-  }
-  if (from.kind == LogPosition::Kind::kOffset) TellOffsetOutsideLogs(env, from.value, without_commit);
-  if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, brokers, without_commit, from.value, &start);
-  const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
-  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
-}
-
-int Subscribe(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
-  const PartitionList topics = ToList({{{o.topic, RD_KAFKA_PARTITION_UA}, RD_KAFKA_OFFSET_INVALID}});
-  const auto error = rd_kafka_subscribe(client.handle(), topics.get());
-  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
-}
-
-// For read_committed, a partition ends where its oldest open transaction begins.
-void WarnOfOpenTransactions(Environment& env, BrokerConnections& brokers, const Offsets& ends) {
-  std::vector<TopicPartition> partitions;
-  for (const auto& [partition, offset] : ends) partitions.push_back(partition);
-  if (partitions.empty() || !brokers.Refresh(std::vector{partitions[0].topic}).ok()) return;
-  // In this order, records that arrive in between are not taken for hidden ones.
-  const auto written = OffsetsFromLeaders(brokers, partitions, kafka::kLatest);
-  const auto stable = OffsetsFromLeaders(brokers, partitions, kafka::kLatest, kafka::Isolation::kReadCommitted);
-  if (!written.ok() || !stable.ok()) return;
-  int64_t hidden = 0;
-  std::vector<int32_t> ids;
-  for (const auto& [partition, offset] : stable->offsets) {
-    if (!written->offsets.contains(partition) || written->offsets.at(partition) <= offset) continue;
-    hidden += written->offsets.at(partition) - offset;
-    ids.push_back(partition.partition);
-  }
-  if (ids.empty()) return;
-  WarnOfResult(env, "OpenTransaction",
-               absl::StrCat("an open transaction kept the last ", Counted(hidden, "offset"), " of ",
-                            PartitionsText(ids), " from being read; see `synod transaction list --topic ",
-                            partitions[0].topic, "`, or use --isolation-level read_uncommitted"));
-}
-
-// Leaves the group, which then knows all that was printed.
-void Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
-  if (!o.group.empty()) {
-    const auto error = rd_kafka_commit(client.handle(), nullptr, /*async=*/0);
-    if (error != RD_KAFKA_RESP_ERR_NO_ERROR && error != RD_KAFKA_RESP_ERR__NO_OFFSET)
-      env.Notice(absl::StrCat("the offset commit failed, so the group may receive the last records again: ",
+// Leaves the group, which then knows all that was printed. Returns the exit code, which was `code` so far.
+int Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client, int code) {
+  const auto error =
+      o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR : rd_kafka_commit(client.handle(), nullptr, /*async=*/0);
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR && error != RD_KAFKA_RESP_ERR__NO_OFFSET) {
+    WarnOfResult(env, "NotCommitted",
+                 absl::StrCat("the offset commit failed, so the group may receive the last records again: ",
                               rd_kafka_err2str(error)));
+    const absl::Status refusal = ConsumerRefusal(error, o);
+    if (code == kExitOk && !refusal.ok()) code = FailBrokers(env, refusal, o.topic);
   }
   rd_kafka_consumer_close(client.handle());
+  return code;
+}
+
+// In ms since 1970. InvalidArgument: it is not a time.
+absl::StatusOr<int64_t> ParseUntil(const std::string& text, absl::Time now) {
+  const auto position = ParseLogPosition(text, now);
+  if (position.ok() && position->kind == LogPosition::Kind::kTime) return position->value;
+  if (const auto moment = ParseMoment(text); moment.has_value()) return *moment;
+  return absl::InvalidArgumentError(
+      absl::StrCat("--until: \"", text,
+                   "\" must be a time such as 2026-12-19T08:30, @1797669000000 or -1h; --until-end stops at the end, "
+                   "and --count N after N records"));
+}
+
+KafkaOptions ConsumerProperties(const ConsumeOptions& o, bool from_end) {
+  const bool ends = o.until_end || o.until.has_value();
+  KafkaOptions options;
+  options.properties = {
+      // Without a group the name is only a formality: nobody joins it, and nothing is committed.
+      {"group.id", o.group.empty() ? "synod-consume" : o.group},
+      {"enable.auto.commit", o.group.empty() ? "false" : "true"},
+      {"auto.commit.interval.ms", "1000"},
+      {"enable.auto.offset.store", "false"},
+      {"auto.offset.reset", from_end ? "latest" : "earliest"},
+      {"isolation.level", o.isolation},
+      {"enable.partition.eof", ends || !o.group.empty() ? "true" : "false"},
+      // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
+      // besides.
+      {"queued.min.messages", "10000000"},
+      // A broker holds a question for more than there is for so long: whoever wants no more does not wait for it.
+      {"fetch.wait.max.ms", ends ? "10" : "500"},
+  };
+  return options;
 }
 
 int Consume(Environment& env, ConsumeOptions o) {
@@ -355,8 +273,17 @@ int Consume(Environment& env, ConsumeOptions o) {
   std::string notice;
   if (o.key_separator.has_value()) o.key_separator = KeySeparator(*o.key_separator, o.escapes, &notice);
   if (!notice.empty()) env.Notice(notice);
-  auto from = ParseLogPosition(o.from, absl::Now());
+  const absl::Time now = absl::Now();
+  auto from = ParseLogPosition(o.from, now);
   if (!from.ok()) return env.UsageError("--from: " + std::string(from.status().message()));
+  std::optional<int64_t> until_ms;
+  if (o.until.has_value()) {
+    const absl::StatusOr<int64_t> until = ParseUntil(*o.until, now);
+    if (!until.ok()) return env.UsageError(std::string(until.status().message()));
+    if (from->kind == LogPosition::Kind::kTime && *until < from->value)
+      return env.UsageError(absl::StrCat("--until ", *o.until, " is earlier than --from ", o.from, "; swap them"));
+    until_ms = *until;
+  }
   const bool from_end = from->kind == LogPosition::Kind::kEnd;
   const bool member = !o.group.empty() && o.partitions.empty();
   if (member && !from_end && from->kind != LogPosition::Kind::kBeginning)
@@ -369,40 +296,25 @@ int Consume(Environment& env, ConsumeOptions o) {
     if (!config.ok()) return env.UsageError(absl::StrCat("--schema-registry: ", config.status().message()));
     decoder.emplace(*std::move(config));
   }
-  KafkaOptions options;
-  options.properties = {
-      // Without a group the name is only a formality: nobody joins it, and nothing is committed.
-      {"group.id", o.group.empty() ? "synod-consume" : o.group},
-      {"enable.auto.commit", o.group.empty() ? "false" : "true"},
-      {"auto.commit.interval.ms", "1000"},
-      {"enable.auto.offset.store", "false"},
-      {"auto.offset.reset", from_end ? "latest" : "earliest"},
-      {"isolation.level", o.isolation},
-      {"enable.partition.eof", o.until_end || !o.group.empty() ? "true" : "false"},
-      // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
-      // besides.
-      {"queued.min.messages", "10000000"},
-      // A broker holds a question for more than there is for so long: whoever wants no more does not wait for it.
-      {"fetch.wait.max.ms", o.until_end ? "10" : "500"},
-  };
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
   // Asked first: librdkafka would wait for a topic that does not exist.
   auto topic = access.brokers->Topic(o.topic);
   if (!topic.ok()) return FailBrokers(env, topic.status(), o.topic);
-  const auto consumer = KafkaClient::Create(RD_KAFKA_CONSUMER, *access.brokers, std::move(options));
+  const auto consumer = KafkaClient::Create(RD_KAFKA_CONSUMER, *access.brokers, ConsumerProperties(o, from_end));
   if (!consumer.ok()) return env.UsageError(std::string(consumer.status().message()));
   KafkaClient& client = **consumer;
   // Until librdkafka has had metadata, it may look for the leaders of assigned partitions only after a second.
   const rd_kafka_metadata_t* metadata = nullptr;
   if (rd_kafka_metadata(client.handle(), 0, nullptr, &metadata, 1000) == RD_KAFKA_RESP_ERR_NO_ERROR)
     rd_kafka_metadata_destroy(metadata);
-  int code = member ? Subscribe(env, o, client) : Assign(env, o, *access.brokers, client, *topic, *from);
-  Reader reader(env, o, client, decoder.has_value() ? &*decoder : nullptr);
+  ConsumeEnd end(o, until_ms, *access.brokers, client);
+  int code =
+      member ? SubscribeToTopic(env, o, client) : AssignPartitions(env, o, *access.brokers, client, *topic, *from);
+  Reader reader(env, o, *access.brokers, client, end, decoder.has_value() ? &*decoder : nullptr);
   if (code == kExitOk) code = reader.Run();
-  if (IsolationOf(o) == kafka::Isolation::kReadCommitted) WarnOfOpenTransactions(env, *access.brokers, reader.Ends());
-  Leave(env, o, client);
-  return code;
+  end.WarnOfOpenTransactions(env);
+  return Leave(env, o, client, code);
 }
 
 }  // namespace
@@ -420,6 +332,9 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
   verb->add_option("--count", o->count, "Exit after this many records")
       ->check(CLI::Range(int64_t{1}, int64_t{1} << 60));
   verb->add_flag("-e,--until-end", o->until_end, "Exit at the end of all partitions");
+  verb->add_option("--until", o->until,
+                   "Stop each partition before its first record of this time or later, and exit once all have stopped "
+                   "or ended; a future time is waited for");
   verb->add_option("-g,--group", o->group,
                    "Join this consumer group; --from applies only to partitions without a committed offset");
   verb->add_option("--isolation-level", o->isolation,
@@ -443,6 +358,7 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
       "Runs until Ctrl-C, and then exits with 0. With --json, each record is an object with its topic, partition, "
       "offset,\n"
       "timestamp, key, value and headers.\n"
+      "It waits out an outage, but exits with 1 if it is refused, as when a right is missing or the topic is deleted.\n"
       "A time is 2026-12-19T08:30 (UTC unless it names a zone), a Unix time such as @1797669000000, or -1h for an hour "
       "ago.\n"
       "The fields of --format are %s (value), %k (key), %t (topic), %p (partition), %o (offset), %T (timestamp in "
@@ -454,6 +370,7 @@ void AddConsume(CLI::App& app, Environment& env, Run& run) {
       "  synod consume orders --from end\n"
       "  synod consume orders --from=-10 --until-end\n"
       "  synod consume orders --from=-15m --format '%p:%o %k %s\\n'\n"
+      "  synod consume orders --from=-2h --until=-1h\n"
       "  synod consume orders --group billing\n"
       "  synod consume orders --key order-1042 --exact --until-end\n"
       "  synod consume orders --schema-registry http://localhost:8081 --value '\"state\":\"paid\"'\n"

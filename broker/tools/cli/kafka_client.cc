@@ -1,6 +1,9 @@
 #include "broker/tools/cli/kafka_client.h"
 
 #include <algorithm>
+#include <chrono>
+#include <future>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -73,6 +76,7 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t
   rd_kafka_conf_set_log_cb(conf.get(), [](const rd_kafka_t*, int, const char*, const char*) {});
   rd_kafka_conf_set_error_cb(conf.get(), &KafkaClient::OnError);
   if (client->options_.on_delivered) rd_kafka_conf_set_dr_msg_cb(conf.get(), &KafkaClient::OnDelivered);
+  if (type == RD_KAFKA_CONSUMER) rd_kafka_conf_set_offset_commit_cb(conf.get(), &KafkaClient::OnCommitted);
   const bool bearer = security.mechanism_name == "OAUTHBEARER";
   if (bearer) {
     rd_kafka_conf_enable_sasl_queue(conf.get(), 1);
@@ -92,12 +96,24 @@ absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t
 }
 
 KafkaClient::~KafkaClient() {
-  if (handle_ != nullptr) rd_kafka_destroy(handle_);
+  if (handle_ == nullptr) return;
+  // librdkafka 2.0 waits forever for a broker's thread once a partition that it was reading has vanished. The security
+  // settings are kept for a token refresh that may still be running.
+  constexpr std::chrono::seconds kDestroyTimeout(3);
+  std::packaged_task<void()> destroy([handle = handle_, security = security_] { rd_kafka_destroy(handle); });
+  const std::future<void> done = destroy.get_future();
+  std::thread thread(std::move(destroy));
+  done.wait_for(kDestroyTimeout) == std::future_status::ready ? thread.join() : thread.detach();
 }
 
 void KafkaClient::OnError(rd_kafka_t*, int error, const char* reason, void* self) {
+  static_cast<KafkaClient*>(self)->errors_.insert(static_cast<rd_kafka_resp_err_t>(error));
   // "2/2 brokers are down" says less than the error before it.
   if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) static_cast<KafkaClient*>(self)->trouble_ = reason;
+}
+
+void KafkaClient::OnCommitted(rd_kafka_t*, rd_kafka_resp_err_t error, rd_kafka_topic_partition_list_t*, void* self) {
+  if (error != RD_KAFKA_RESP_ERR_NO_ERROR) static_cast<KafkaClient*>(self)->errors_.insert(error);
 }
 
 void KafkaClient::OnDelivered(rd_kafka_t*, const rd_kafka_message_t* message, void* self) {
@@ -107,6 +123,11 @@ void KafkaClient::OnDelivered(rd_kafka_t*, const rd_kafka_message_t* message, vo
 std::string KafkaClient::TakeTrouble() {
   rd_kafka_poll(handle_, 0);
   return std::exchange(trouble_, "");
+}
+
+std::set<rd_kafka_resp_err_t> KafkaClient::TakeErrors() {
+  rd_kafka_poll(handle_, 0);
+  return std::exchange(errors_, {});
 }
 
 }  // namespace synod::cli

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -54,17 +55,21 @@ class KafkaClient {
 
   // What broke since the last call; empty: nothing.
   std::string TakeTrouble();
+  // The errors since the last call that no function has returned, including those of automatic commits.
+  std::set<rd_kafka_resp_err_t> TakeErrors();
 
  private:
   KafkaClient(KafkaOptions options, std::shared_ptr<const KafkaSecurity> security)
       : options_(std::move(options)), security_(std::move(security)) {}
   static void OnError(rd_kafka_t* handle, int error, const char* reason, void* self);
+  static void OnCommitted(rd_kafka_t* handle, rd_kafka_resp_err_t error, rd_kafka_topic_partition_list_t*, void* self);
   static void OnDelivered(rd_kafka_t* handle, const rd_kafka_message_t* message, void* self);
 
   const KafkaOptions options_;
   const std::shared_ptr<const KafkaSecurity> security_;
   rd_kafka_t* handle_ = nullptr;
   std::string trouble_;
+  std::set<rd_kafka_resp_err_t> errors_;
 };
 
 }  // namespace synod::cli

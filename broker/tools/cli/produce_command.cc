@@ -13,7 +13,10 @@
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/produce_refusals.h"
+#include "broker/tools/cli/record_json.h"
 #include "broker/tools/cli/record_text.h"
+#include "broker/tools/cli/result_warning.h"
+#include "coordinator/base/status_macros.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/progress.h"
@@ -29,6 +32,7 @@ struct ProduceOptions {
   bool null = false;
   bool raw = false;
   bool escapes = false;
+  bool from_json = false, keep_partition = false;
   std::string compression = "none";
   std::vector<std::pair<std::string, client::Data>> headers;
 };
@@ -39,9 +43,15 @@ class Outcomes {
   void Take(const rd_kafka_message_t& message) {
     if (message.err == RD_KAFKA_RESP_ERR_NO_ERROR) {
       production_.Written(message.partition, message.offset);
+      rd_kafka_timestamp_type_t type = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+      rd_kafka_message_timestamp(&message, &type);
+      restamped_ = restamped_ || type == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME;
       return;
     }
     if (production_.failed() == 0) first_error_ = message.err;
+    if (const auto line = reinterpret_cast<intptr_t>(message._private); first_line_ == 0 || line < first_line_)
+      first_line_ = line;
+    refuses_all_ = refuses_all_ || RefusesAllRecords(message.err);
     production_.Failed(rd_kafka_err2str(message.err));
     const absl::Status status = KafkaStatus(message.err, "");
     unanswered_ = unanswered_ || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
@@ -57,6 +67,9 @@ class Outcomes {
   }
   const Production& production() const { return production_; }
   rd_kafka_resp_err_t first_error() const { return first_error_; }
+  int64_t first_failed_line() const { return first_line_; }  // 0: none
+  bool refuses_all() const { return refuses_all_; }
+  bool restamped() const { return restamped_; }  // the brokers have replaced a timestamp
   int Code() const {
     if (production_.failed() == 0) return kExitOk;
     return unknown_ ? kExitUnknown : unanswered_ ? kExitUnavailable : kExitRefused;
@@ -65,32 +78,67 @@ class Outcomes {
  private:
   Production production_;
   rd_kafka_resp_err_t first_error_ = RD_KAFKA_RESP_ERR_NO_ERROR;
-  bool unanswered_ = false, unknown_ = false, told_created_ = false;
+  int64_t first_line_ = 0;
+  bool unanswered_ = false, unknown_ = false, told_created_ = false, refuses_all_ = false, restamped_ = false;
 };
 
-// Hands one record to librdkafka, which sends it. Waits while its queue is full.
-absl::Status Send(KafkaClient& client, const ProduceOptions& o, const client::Data& key, const client::Data& value) {
+// Hands one record to librdkafka, which sends it. Waits while its queue is full. `line` is 0 for an argument.
+absl::Status Send(KafkaClient& client, const ProduceOptions& o, NewRecord record, intptr_t line = 0) {
+  const client::Data &key = record.key, &value = record.value;
+  record.headers.insert(record.headers.end(), o.headers.begin(), o.headers.end());
   const char* const key_bytes = key.has_value() ? key->c_str() : nullptr;
   // The macro wants it without const; nothing writes to it.
   char* const value_bytes = value.has_value() ? const_cast<char*>(value->c_str()) : nullptr;
   const size_t key_size = key.has_value() ? key->size() : 0;
   const size_t value_size = value.has_value() ? value->size() : 0;
   Owned<rd_kafka_headers_t, rd_kafka_headers_destroy> headers(
-      o.headers.empty() ? nullptr : rd_kafka_headers_new(o.headers.size()));
-  for (const auto& [name, data] : o.headers) {
+      record.headers.empty() ? nullptr : rd_kafka_headers_new(record.headers.size()));
+  for (const auto& [name, data] : record.headers) {
     rd_kafka_header_add(headers.get(), name.data(), static_cast<ssize_t>(name.size()),
                         data.has_value() ? data->data() : nullptr,
                         data.has_value() ? static_cast<ssize_t>(data->size()) : 0);
   }
+  const int32_t partition = o.keep_partition ? *record.partition : o.partition;
+  const int64_t timestamp = record.timestamp_ms.value_or(0);  // librdkafka's value for the current time
   for (;;) {
     const auto error =
-        rd_kafka_producev(client.handle(), RD_KAFKA_V_TOPIC(o.topic.c_str()), RD_KAFKA_V_PARTITION(o.partition),
+        rd_kafka_producev(client.handle(), RD_KAFKA_V_TOPIC(o.topic.c_str()), RD_KAFKA_V_PARTITION(partition),
+                          RD_KAFKA_V_TIMESTAMP(timestamp), RD_KAFKA_V_OPAQUE(reinterpret_cast<void*>(line)),
                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(key_bytes, key_size),
                           RD_KAFKA_V_VALUE(value_bytes, value_size), RD_KAFKA_V_HEADERS(headers.get()), RD_KAFKA_V_END);
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) (void)headers.release();  // the record owns them now
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) return KafkaStatus(error, o.topic);
     rd_kafka_poll(client.handle(), 100);
   }
+}
+
+// nullopt: the line is skipped. InvalidArgument names the line.
+absl::StatusOr<std::optional<NewRecord>> RecordOfLine(const ProduceOptions& o, const std::string& line,
+                                                      int64_t number) {
+  if (!o.from_json && !o.key_separator.has_value()) return NewRecord{o.key, line};
+  if (line.empty() || (line == "\r" && o.key_separator != line)) return std::nullopt;
+  if (o.from_json) {
+    absl::StatusOr<NewRecord> record = ParseRecordJson(line);
+    if (record.ok() && o.keep_partition && !record->partition.has_value())
+      record = absl::InvalidArgumentError("--keep-partition needs the member \"partition\"");
+    if (!record.ok()) return absl::InvalidArgumentError(absl::StrCat("line ", number, ": ", record.status().message()));
+    return *std::move(record);
+  }
+  auto parted = SplitKey(line, *o.key_separator);
+  if (!parted.has_value())
+    return absl::InvalidArgumentError(
+        absl::StrCat("line ", number, " has no \"", *o.key_separator, "\" between key and value"));
+  return NewRecord{std::move(parted->first), std::move(parted->second)};
+}
+
+absl::Status SendLine(KafkaClient& client, const ProduceOptions& o, const Outcomes& outcomes, const std::string& line,
+                      int64_t number) {
+  SYNOD_ASSIGN_OR_RETURN(std::optional<NewRecord> record, RecordOfLine(o, line, number));
+  if (!record.has_value()) return absl::OkStatus();
+  rd_kafka_poll(client.handle(), 0);
+  const absl::Status sent = outcomes.refuses_all() ? absl::FailedPreconditionError("earlier records were refused")
+                                                   : Send(client, o, *std::move(record), number);
+  return sent.ok() ? sent : absl::Status(sent.code(), absl::StrCat("line ", number, ": ", sent.message()));
 }
 
 // Sends all lines of the input until Ctrl-C. What else makes it stop early is returned; the lines before are on their
@@ -102,29 +150,19 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
   int64_t number = 0;
   InputLines lines(env.io.in, o.raw ? InputLines::Mode::kRaw : InputLines::Mode::kKeepCr);
   for (std::string line; !interrupts.interrupted() && lines.Next(&line) && !interrupts.interrupted();) {
-    if (++number == 1 && !o.raw && line.find('\r') != std::string::npos) {
+    if (++number == 1 && !o.raw && !o.from_json && line.find('\r') != std::string::npos) {
       env.Notice(line.find('\r') + 1 == line.size()
                      ? "the lines end with CRLF, and each record keeps its CR; to remove it, use `tr -d '\\r'`"
                      : "only LF ends a record, so the first one includes a CR; to split at it, use `tr '\\r' '\\n'`");
     }
-    client::Data key = o.key;
-    if (o.key_separator.has_value()) {
-      auto parted = SplitKey(line, *o.key_separator);
-      if (!parted.has_value())
-        return absl::InvalidArgumentError(
-            absl::StrCat("line ", number, " has no \"", *o.key_separator,
-                         "\" between key and value; this line and the following ones were not sent"));
-      key = std::move(parted->first);
-      line = std::move(parted->second);
-    }
-    if (absl::Status sent = Send(client, o, key, line); !sent.ok()) return sent;
-    rd_kafka_poll(client.handle(), 0);
+    if (const absl::Status sent = SendLine(client, o, outcomes, line, number); !sent.ok())
+      return {sent.code(), absl::StrCat(sent.message(), "; this line and the following ones were not sent")};
     progress.Set(static_cast<uint64_t>(outcomes.production().written()));
   }
   if (lines.status().ok() || interrupts.interrupted()) return absl::OkStatus();
   const bool encoding = absl::IsInvalidArgument(lines.status());
-  return absl::InvalidArgumentError(
-      absl::StrCat("standard input: ", lines.status().message(), encoding ? ", or send its bytes with --raw" : ""));
+  return absl::InvalidArgumentError(absl::StrCat("standard input: ", lines.status().message(),
+                                                 encoding && !o.from_json ? ", or send its bytes with --raw" : ""));
 }
 
 // The largest batch that the topic takes. librdkafka does not part one that was refused: small records would fail for
@@ -194,9 +232,9 @@ int Produce(Environment& env, ProduceOptions o) {
   // Ctrl-C ends the reading, not the process: what was read is still written and counted.
   Interrupts interrupts;
   absl::Status stopped;
-  if (o.null) stopped = Send(client, o, o.key, std::nullopt);
+  if (o.null) stopped = Send(client, o, {o.key, std::nullopt});
   for (const std::string& value : o.values) {
-    if (stopped.ok()) stopped = Send(client, o, o.key, value);
+    if (stopped.ok()) stopped = Send(client, o, {o.key, value});
   }
   if (o.values.empty() && !o.null) stopped = SendLines(env, client, o, outcomes, interrupts);
   // Every record has an answer by its timeout.
@@ -212,20 +250,28 @@ int Produce(Environment& env, ProduceOptions o) {
     env.io.out << env.Shown(production.Text(o.topic)) << std::endl;
   }
   if (production.failed() > 0) {
-    const std::string trouble = client.TakeTrouble();
+    const rd_kafka_resp_err_t fatal = rd_kafka_fatal_error(client.handle(), nullptr, 0);
+    const bool denied = RefusesAllRecords(fatal);
+    const std::string trouble = denied ? "" : client.TakeTrouble();
     // If connections broke, that is the cause, and asking would only add another timeout.
-    const std::string cause = trouble.empty() ? ExplainRefusal(*asking.brokers, o.topic, outcomes.first_error(),
-                                                               o.key.has_value() || o.key_separator.has_value())
-                                              : trouble;
-    (void)env.Refuse(production.Failures() + (cause.empty() ? "" : " (" + cause + ")"));
+    const std::string cause = trouble.empty()
+                                  ? ExplainRefusal(*asking.brokers, o.topic, denied ? fatal : outcomes.first_error(),
+                                                   o.key.has_value() || o.key_separator.has_value())
+                                  : trouble;
+    const int64_t line = outcomes.first_failed_line();
+    (void)env.Refuse(absl::StrCat(production.Failures(), cause.empty() ? "" : " (" + cause + ")",
+                                  line == 0 ? "" : absl::StrCat("; the first failure is on line ", line)));
   }
+  if (o.from_json && outcomes.restamped())
+    WarnOfResult(env, "TimestampsReplaced",
+                 o.topic + " has message.timestamp.type=LogAppendTime, so the brokers replaced the timestamps");
   if (const size_t online = asking.brokers->metadata().brokers.size(); missing && online > 1) {
     const auto created = asking.brokers->Topic(o.topic);
     if (created.ok() && CountReplicas({{o.topic, *created}}).replicas == 1)
       env.Notice(OneReplicaAdvice(o.topic, online));
   }
-  if (!stopped.ok()) return FailBrokers(env, stopped, o.topic);
   const int code = outcomes.Code();
+  if (!stopped.ok()) return std::max(code, FailBrokers(env, stopped, o.topic));
   return code == kExitOk && interrupts.interrupted() ? 128 + interrupts.signal() : code;
 }
 
@@ -240,7 +286,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
                    "One record per argument, or - for all of standard input as one record (default: one per line)");
   verb->add_option("-k,--key", o->key, "Key of all the records, which puts them in one partition, in order");
   verb->add_option("-K,--key-separator", o->key_separator,
-                   "Split each input line into key and value at this separator");
+                   "Split each input line into key and value at this separator; empty lines are skipped");
   verb->add_flag("--escapes", o->escapes, R"(Interpret \t, \n, \r, \0, \\ and \xNN in --key-separator)");
   verb->add_option_function<std::vector<std::string>>(
           "-H,--header",
@@ -260,6 +306,14 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
       ->check(CLI::Range(0, 1'000'000));
   verb->add_flag("--null", o->null, "Produce a tombstone (null value), which deletes --key from a compacted topic");
   verb->add_flag("--raw", o->raw, "Keep a byte-order mark at the start of the input, and accept any encoding");
+  CLI::Option* const from_json =
+      verb->add_flag("--from-json", o->from_json,
+                     "Read the lines of `synod --json consume`, keeping keys, values, headers and timestamps")
+          ->excludes("VALUE", "--key", "--key-separator", "--null", "--raw");
+  verb->add_flag("--keep-partition", o->keep_partition,
+                 "With --from-json, produce each record to the partition that it names instead of choosing it by key")
+      ->needs(from_json)
+      ->excludes("--partition");
   verb->footer(
       "Uses an idempotent producer with acks=all: each record is written once and in order, and is acknowledged when "
       "all\n"
@@ -268,6 +322,7 @@ void AddProduce(CLI::App& app, Environment& env, Run& run) {
       "Examples:\n"
       "  synod produce orders 'two apples'\n"
       "  synod produce orders -K : < orders.txt\n"
+      "  synod --json consume orders --until-end | synod produce copy --from-json --keep-partition\n"
       "  synod produce images --key logo - < logo.png\n"
       "  tail -F app.log | synod produce logs --compression zstd --header host=web1\n"
       "  synod produce profiles --key bob --null");

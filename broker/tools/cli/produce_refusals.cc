@@ -28,9 +28,15 @@ std::string ExplainTimeout(const std::string& name, const kafka::Topic& topic, k
 
 }  // namespace
 
+bool RefusesAllRecords(rd_kafka_resp_err_t error) {
+  return error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+         error == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED || error == RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION;
+}
+
 std::string ExplainRefusal(BrokerConnections& brokers, const std::string& topic, rd_kafka_resp_err_t error,
                            bool has_keys) {
-  if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+  // A user who may write to no topic is refused a producer ID.
+  if (error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED || error == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
     return "this user needs Write on the topic; see `synod topic acl add --help`";
   const absl::StatusOr<kafka::Topic> found = brokers.Topic(topic);
   if (absl::IsNotFound(found.status())) return "the topic does not exist; `synod topic create` creates it";
@@ -40,7 +46,7 @@ std::string ExplainRefusal(BrokerConnections& brokers, const std::string& topic,
     case RD_KAFKA_RESP_ERR_INVALID_RECORD:
     case RD_KAFKA_RESP_ERR_INVALID_MSG:
       if (has_keys || settings["cleanup.policy"].value.value_or("").find("compact") == std::string::npos) return "";
-      return "the topic is compacted, so each record needs a key; use --key or --key-separator";
+      return "the topic is compacted, so each record needs a key; use --key, --key-separator or \"key\" in JSON";
     case RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE:
       return "the topic's max.message.bytes is " +
              SettingText("max.message.bytes", settings["max.message.bytes"].value.value_or("lower"));

@@ -9,6 +9,9 @@
 
 namespace synod::cli {
 
+// Whether later records would get the same error, whatever they hold.
+bool RefusesAllRecords(rd_kafka_resp_err_t error);
+
 // The likely cause and what to do, from the topic's settings and metadata. Empty if they do not explain the error.
 std::string ExplainRefusal(BrokerConnections& brokers, const std::string& topic, rd_kafka_resp_err_t error,
                            bool has_keys);

@@ -68,10 +68,11 @@ std::string RecordText(const Record& record, const std::optional<std::string>& k
 }
 
 std::string RecordJson(const Record& record) {
-  std::string text = JsonText({{"topic", record.topic},
-                               {"partition", record.partition},
-                               {"offset", record.offset},
-                               {"timestamp_ms", NullIfNegative(record.timestamp_ms)}});
+  std::string text =
+      JsonText({{"topic", record.topic},
+                {"partition", record.partition},
+                {"offset", record.offset},
+                {"timestamp_ms", record.timestamp_ms == -1 ? JsonValue() : JsonValue(record.timestamp_ms)}});
   text.pop_back();
   // Decoded JSON is inserted as text, because JsonText would round its numbers.
   const auto add = [&text](const char* name, const client::Data& data, const std::optional<Record::Schema>& schema) {
@@ -83,7 +84,8 @@ std::string RecordJson(const Record& record) {
   add("key", record.key, record.key_schema);
   add("value", record.value, record.value_schema);
   JsonValue headers = JsonValue::array();
-  for (const auto& [name, value] : record.headers) headers.push_back({{"name", name}, {"value", DataJson(value)}});
+  for (const auto& [name, value] : record.headers)
+    headers.push_back({{"name", DataJson(name)}, {"value", DataJson(value)}});
   return absl::StrCat(text, headers.empty() ? "" : ",\"headers\":" + JsonText(headers), "}");
 }
 
@@ -155,6 +157,11 @@ std::optional<std::pair<std::string, std::string>> SplitKey(std::string_view lin
   const size_t at = line.find(separator);
   if (at == std::string_view::npos) return std::nullopt;
   return std::make_pair(std::string(line.substr(0, at)), std::string(line.substr(at + separator.size())));
+}
+
+std::string PartitionsText(const std::vector<int32_t>& ids) {
+  if (ids.size() > 10) return absl::StrCat(ids.size(), " partitions");
+  return absl::StrCat(ids.size() == 1 ? "partition " : "partitions ", absl::StrJoin(ids, ", "));
 }
 
 void Production::Written(int32_t partition, int64_t offset) {

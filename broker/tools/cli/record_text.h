@@ -47,6 +47,9 @@ absl::StatusOr<std::pair<std::string, client::Data>> ParseRecordHeader(const std
 // Key and value of a line, parted at the first separator. nullopt: there is none.
 std::optional<std::pair<std::string, std::string>> SplitKey(std::string_view line, const std::string& separator);
 
+// "partition 2", "partitions 0, 1", or only their number if they are many.
+std::string PartitionsText(const std::vector<int32_t>& ids);
+
 // What the brokers said about records that were sent to one topic.
 class Production {
  public:

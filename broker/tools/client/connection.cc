@@ -75,7 +75,7 @@ absl::Status KafkaConnection::Authenticate(const std::string& host, const KafkaS
     const bool last = step.state == auth::Step::State::kSucceeded;
     if (last && step.reply.empty()) return absl::OkStatus();
     SYNOD_ASSIGN_OR_RETURN(auto response, Call(*this, broker::protocol::SaslAuthenticateRequest{step.reply}));
-    if (response.error_code != 0) return failed("the broker refused the credentials");
+    if (response.error_code != 0) return failed(kCredentialsRefused);
     if (last) return absl::OkStatus();
     challenge = std::move(response.auth_bytes);
   }

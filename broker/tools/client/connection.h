@@ -18,6 +18,9 @@ namespace synod::kafka {
 
 inline constexpr size_t kMaxResponseBytes = 100 << 20;
 
+// Ends the message of a login that failed at the broker, and not for want of a token or a ticket.
+inline constexpr char kCredentialsRefused[] = "the broker refused the credentials";
+
 using broker::protocol::Versions;
 
 // A broker's answer about one topic or group. The status around it tells only whether there was an answer.

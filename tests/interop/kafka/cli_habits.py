@@ -1,9 +1,11 @@
 """Tests of cli_test.py for what users of kcat, rpk and Kafka's tools expect."""
+import json
 import os
 import pty
 import select
 import subprocess
 import tempfile
+import time
 
 from tests import BIN
 from tests.harness.report import check, equal
@@ -42,6 +44,33 @@ def consume_starts_at_a_printed_timestamp(_, tool):
     equal(tool.ok("consume", "timed", "-e", "--from=-1h"), "early\nlate\n", "the last hour")
 
 
+def consume_waits_for_a_time_to_stop_at(_, tool):
+    tool.ok("topic", "create", "window", "-p", "2")
+    tool.ok("produce", "window", "in", "-p", "0")
+    until = int(time.time() * 1000) + 1500
+    tool.ok("produce", "window", "--from-json", "-p", "0", given=json.dumps({"value": "out", "timestamp_ms": until}))
+    equal(tool.ok("consume", "window", "--until", f"@{until}"), "in\n", "the records before the time")
+    check(time.time() * 1000 >= until, "the empty partition is read until the time has come")
+
+
+def produce_copies_what_consume_prints(cluster, tool):
+    for topic, *settings in (("original",), ("copy", "-c", "max.message.bytes=2000"),
+                             ("stamped", "-c", "message.timestamp.type=LogAppendTime")):
+        tool.ok("topic", "create", topic, "-p", "2", *settings)
+    subprocess.run(["kcat", "-b", cluster.bootstrap(), "-P", "-t", "original", "-p", "1", "-K:", "-Z", "-H", "a=1", "-H", "a=", "-H", "a"],
+                   input=b"\xff:\xfe\x00\nk:\n:v\n", timeout=60, check=True)
+    tool.ok("produce", "original", "--from-json", "-p", "1", given='{"key":"","value":"","timestamp_ms":null}')
+    lines = tool.ok("--json", "consume", "original", "-e")
+    tool.ok("produce", "copy", "--from-json", "--keep-partition", given=lines)
+    original, copy = (subprocess.run(["kcat", "-b", cluster.bootstrap(), "-C", "-t", topic, "-e", "-q", "-f", r"%p %o %T %K %k %S %s %h\n"],
+                                     capture_output=True, timeout=60, check=True).stdout.splitlines() for topic in ("original", "copy"))
+    equal((copy, copy[3:]), (original, [b"1 3 -1 0  0  "]), "what kcat reads")
+    check("replaced the timestamps" in tool.run("produce", "stamped", "--from-json", given=lines)[2], "LogAppendTime is reported")
+    for record in ({"value": "x" * 5000, "partition": 0}, {"value": "", "partition": 2}):
+        code, _, err = tool.run("produce", "copy", "--from-json", "--keep-partition", given=lines + json.dumps(record))
+        check(code == 1 and "line 5" in err, f"the line that the brokers refuse: {code} {err}")
+
+
 def tab_completes_a_path_with_spaces(_, tool):
     tool.ok("create", "-p", "/docs/annual report/it's final", "found it")
     terminal, device = pty.openpty()
@@ -69,4 +98,4 @@ def tab_completes_a_path_with_spaces(_, tool):
 
 
 TESTS = [produce_compresses_and_adds_headers, produce_says_when_it_created_a_topic, consume_starts_at_a_printed_timestamp,
-         tab_completes_a_path_with_spaces]
+         consume_waits_for_a_time_to_stop_at, produce_copies_what_consume_prints, tab_completes_a_path_with_spaces]

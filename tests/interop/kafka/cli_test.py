@@ -150,6 +150,7 @@ def a_group_is_described_and_moved(_, tool):
     equal((group["state"], len(group["members"]), len(group["partitions"])), ("Stable", 1, 2), "the group")
     tool.refused("has 1 active members", "group", "reset-offsets", "crew", "--to-earliest", "--execute")
     tool.refused("crew", "group", "delete", "crew")
+    tool.refused("has members that may read jobs", "group", "delete", "crew", "--topic", "jobs")
     member.send_signal(signal.SIGINT)
     equal(ended(member), (0, "", ""), "the end of the member")
     equal([(g["group"], g["state"]) for g in tool.json("group", "list") if g["group"] == "crew"], [("crew", "Empty")], "the list")
@@ -168,8 +169,18 @@ def a_group_is_described_and_moved(_, tool):
     equal(tool.ok("consume", "jobs", "--group", "crew", "--until-end", "-p", "1"), "b5\n", "one partition, from where the group is")
     tool.ok("group", "reset-offsets", "crew", "--to-datetime", "-2h", "--execute")
     equal(committed(), {("jobs", 0): (0, 10), ("jobs", 1): (0, 6)}, "after --to-datetime")
+    equal([g["lag"] for g in tool.json("group", "list") if g["group"] == "crew"], [16], "the lag in the list")
+    check(["crew", "Empty", "consumer", "classic", "16"] in map(str.split, tool.ok("group", "list").splitlines()), "the lag in the table")
     tool.ok("group", "reset-offsets", "crew", "--to-latest", "--execute")
     equal(committed(), {("jobs", 0): (10, 0), ("jobs", 1): (6, 0)}, "after --to-latest")
+    tool.ok("topic", "create", "chores", "-p", "1", "-r", "3")
+    tool.ok("group", "reset-offsets", "crew", "--to-earliest", "--topic", "chores", "--execute")
+    tool.ok("group", "delete", "crew", "--topic", "jobs:1")
+    tool.refused("no committed offset for jobs/1", "group", "delete", "crew", "--topic", "jobs:0,1")
+    equal(tool.json("group", "delete", "crew", "--topic", "jobs")[0]["partitions"], [0], "the deleted offsets")
+    equal(list(committed()), [("chores", 0)], "what the group keeps")
+    tool.refused("no committed offset for jobs;", "group", "delete", "crew", "--topic", "jobs")
+    tool.refused("topic jbos does not exist", "group", "delete", "crew", "--topic", "jbos")
     tool.ok("group", "delete", "crew")
     tool.refused("group crew does not exist", "group", "delete", "crew")
 
@@ -196,6 +207,20 @@ def ctrl_c_ends_both_ends_with_all_said(_, tool):
     equal(ended(writer), (130, "Produced 1 record to taps: partition 0 offset 0\n", ""), "the end of the writer")
     reader.send_signal(signal.SIGINT)
     equal(ended(reader), (0, "", ""), "the end of the reader")
+
+
+def a_consumer_exits_when_its_topic_is_deleted(_, tool):
+    tool.ok("topic", "create", "doomed", "-r", "3")
+    tool.ok("produce", "doomed", "last")
+    readers = [tool.start("consume", "doomed", *words) for words in ((), ("--group", "mourners"))]
+    try:
+        equal([reader.stdout.readline() for reader in readers], ["last\n"] * 2, "what they read")
+        tool.ok("topic", "delete", "doomed")
+        for code, _, err in map(ended, readers):
+            check(code == REFUSED and "topic doomed does not exist" in err, f"{code} {err}")
+    finally:
+        for reader in readers:
+            reader.kill()
 
 
 def join_group(broker, group, protocol_type):
@@ -267,6 +292,8 @@ def the_shell_on_a_terminal_writes_only_what_was_entered(_, tool):
 
 def all_goes_on_without_one_broker(cluster, tool):
     tool.ok("topic", "create", "stays", "-p", "3", "-r", "3")
+    tool.ok("topic", "create", "single", "-p", "3", "-r", "1")
+    tool.ok("group", "reset-offsets", "cut-off", "--topic", "single", "--to-latest", "--execute")
     cluster.kill_broker(3)
     try:
         tool.ok("produce", "stays", given="".join(f"{i}\n" for i in range(300)))
@@ -274,6 +301,9 @@ def all_goes_on_without_one_broker(cluster, tool):
         equal([b["id"] for b in tool.json("broker", "list")], [1, 2], "who is left")
         text = tool.ok("topic", "describe", "stays")
         check("lack replicas in sync" in text, text)
+        row = ["cut-off", "Empty", "consumer", "classic", "unknown"]
+        eventually(lambda: row in map(str.split, tool.run("group", "list")[1].splitlines()),
+                   "the lag is unknown, and not 0, while a partition has no leader")
     finally:
         cluster.start_broker(3)
         cluster.wait_broker(3)
@@ -295,7 +325,8 @@ def records_flow_without_a_quorum(cluster, tool):
 
 TESTS = [brokers_are_listed, topics_are_created_changed_and_deleted, records_go_both_ways_and_to_kcat, large_records_count_by_the_topics_limit,
          a_group_is_described_and_moved, lag_is_measured_wherever_the_leader_is, ctrl_c_ends_both_ends_with_all_said,
-         groups_of_other_protocol_types_are_shown, the_shell_on_a_terminal_writes_only_what_was_entered,
+         a_consumer_exits_when_its_topic_is_deleted, groups_of_other_protocol_types_are_shown,
+         the_shell_on_a_terminal_writes_only_what_was_entered,
          *cli_habits.TESTS, all_goes_on_without_one_broker, records_flow_without_a_quorum]
 
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "absl/strings/str_cat.h"
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/log_position.h"
 #include "coordinator/base/units.h"
@@ -169,6 +170,91 @@ TEST_F(KafkaCommandsTest, ARecordThatIsRefusedIsToldByTheExitCode) {
   EXPECT_THAT(out_, StartsWith("Produced 1 record to orders"));
 }
 
+TEST_F(KafkaCommandsTest, EmptyLinesAreRecordsOnlyWithoutAKeySeparator) {
+  ASSERT_EQ(Kafka({"produce", "orders", "-K", ":", "-p", "0"}, "\na:1\n\r\n:\n\n"), 0) << err_;
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0"}, "\n"), 0) << err_;
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-e", "-f", "%K %S,"}), 0) << err_;
+  EXPECT_EQ(out_, "1 1,0 0,-1 0,");
+}
+
+TEST_F(KafkaCommandsTest, JsonLinesAreProducedAsTheyWereConsumed) {
+  const std::string lines =
+      R"({"topic":"orders","partition":1,"offset":0,"timestamp_ms":7000,"key":null,"value":""}
+{"topic":"orders","partition":1,"offset":1,"timestamp_ms":5,"key":"","value":null}
+{"topic":"orders","partition":1,"offset":2,"timestamp_ms":null,"key":{"hex":"ff00"},"value":"a\u0000\n\"€\u2028"}
+{"topic":"orders","partition":1,"offset":3,"timestamp_ms":9,"key":"k","value":"{\"hex\":\"00\"}","headers":[)"
+      R"({"name":"h","value":null},{"name":"h","value":""},{"name":{"hex":"fe"},"value":{"hex":"80"}},)"
+      R"({"name":"","value":"x"}]})"
+      "\n";
+  ASSERT_EQ(Kafka({"produce", "orders", "--from-json", "--keep-partition"}, lines + "\n"), 0) << err_;
+  EXPECT_EQ(Kafka({"--json", "consume", "orders", "-e"}), 0) << err_;
+  EXPECT_EQ(out_, lines);
+  const std::string undecoded = R"({"partition":1,"value":"v","value_schema_id":"1","value_error":"no registry"})";
+  ASSERT_EQ(Kafka({"produce", "orders", "--from-json", "-p", "0", "-H", "a=b"}, undecoded), 0) << err_;
+  EXPECT_EQ(Kafka({"consume", "orders", "-e", "-p", "0", "-f", "%s %h"}), 0) << err_;
+  EXPECT_EQ(out_, "v a=b");
+}
+
+TEST_F(KafkaCommandsTest, AJsonLineThatCannotBeKeptIsRefusedWithItsNumber) {
+  const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
+  for (const auto& [line, reason] : std::vector<std::pair<std::string, std::string>>{
+           {"text", "expected one JSON object"},
+           {R"({"value":"a"})" + std::string(1, '\0') + "b", "expected one JSON object"},
+           {R"({"key":"k"})", "\"value\" must be present"},
+           {R"({"value":"v","kye":"k"})", "unknown member \"kye\""},
+           {R"({"value":7})", "\"value\" must be a string"},
+           {R"({"value":)" + deep + R"(,"key":null})", "\"value\" must be a string"},
+           {R"({"value":{"hex":"f"}})", "\"value\" must be a string"},
+           {R"({"value":{"hex":"ff"},"value_schema_id":"1"})", "the value was decoded"},
+           {R"({"value":"v","key":"k","key_schema_id":"1"})", "the key was decoded"},
+           {R"({"value":"v","headers":{"a":"b"}})", "\"headers\" must be"},
+           {R"({"value":"v","headers":[{"name":null,"value":"b"}]})", "\"headers\" must be"},
+           {R"({"value":"v","timestamp_ms":1.5})", "\"timestamp_ms\" must be"},
+           {R"({"value":"v","timestamp_ms":9223372036854775808})", "\"timestamp_ms\" must be"},
+           {R"({"value":"v","timestamp_ms":0})", "a timestamp of 0"},
+           {R"({"value":"v","partition":-1})", "\"partition\" must be"},
+           {R"({"value":"v"})", "--keep-partition needs"}}) {
+    EXPECT_EQ(Kafka({"produce", "orders", "--from-json", "--keep-partition"}, "\n" + line + "\n"), 1) << reason;
+    EXPECT_THAT(err_, HasSubstr("line 2: " + reason));
+  }
+}
+
+TEST_F(KafkaCommandsTest, EachPartitionStopsAtItsFirstRecordOfTheTime) {
+  std::string lines;
+  for (const auto& [partition, ms] : {std::pair(0, 1999), {0, 2000}, {0, 1000}, {1, 1500}}) {
+    absl::StrAppend(&lines, R"({"value":"v","partition":)", partition, R"(,"timestamp_ms":)", ms, "}\n");
+  }
+  ASSERT_EQ(Kafka({"produce", "orders", "--from-json", "--keep-partition"}, lines), 0) << err_;
+  EXPECT_EQ(Kafka({"consume", "orders", "--until", "1970-01-01T00:00:02", "-f", "%T,"}), 0) << err_;
+  EXPECT_THAT(out_, ::testing::AnyOf("1999,1500,", "1500,1999,"));
+  EXPECT_EQ(Kafka({"consume", "orders", "-g", "g", "-p", "0", "--until", "@2", "-f", "%T,"}), 0) << err_;
+  EXPECT_EQ(out_, "1999,");
+  EXPECT_EQ(Kafka({"consume", "orders", "-g", "g", "-p", "0", "--until=-1s", "-f", "%T,"}), 0) << err_;
+  EXPECT_EQ(out_, "2000,1000,") << "the group resumes where it stopped";
+}
+
+TEST_F(KafkaCommandsTest, AConsumerWaitsOutOnlyErrorsThatCanPass) {
+  constexpr int16_t kFetch = 1, kOffsetCommit = 8, kJoinGroup = 11;
+  const auto refuse_only = [&](int16_t api, rd_kafka_resp_err_t error) {
+    for (const int16_t key : {kFetch, kOffsetCommit}) rd_kafka_mock_clear_request_errors(cluster_, key);
+    const std::vector errors(100, error);
+    rd_kafka_mock_push_request_errors_array(cluster_, api, errors.size(), errors.data());
+  };
+  ASSERT_EQ(Kafka({"produce", "orders", "-p", "0", "a"}), 0) << err_;
+  rd_kafka_mock_push_request_errors(cluster_, kFetch, 1, RD_KAFKA_RESP_ERR_UNKNOWN_LEADER_EPOCH);
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-e"}), 0) << err_;
+  EXPECT_EQ(out_, "a\n");
+  refuse_only(kFetch, RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE);
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-e"}), 1);
+  EXPECT_THAT(err_, HasSubstr("topic orders: Broker: Unsupported compression"));
+  refuse_only(kOffsetCommit, RD_KAFKA_RESP_ERR_POLICY_VIOLATION);
+  EXPECT_EQ(Kafka({"consume", "orders", "-p", "0", "-g", "g", "-e"}), 1);
+  EXPECT_THAT(err_, HasSubstr("group g: Broker: Policy violation"));
+  refuse_only(kJoinGroup, RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL);
+  EXPECT_EQ(Kafka({"consume", "orders", "-g", "other", "-e"}), 1);
+  EXPECT_THAT(err_, HasSubstr("choose another --group"));
+}
+
 TEST_F(KafkaCommandsTest, NobodyThereIsExitCodeThree) {
   for (const auto& words : std::vector<std::vector<std::string>>{{"broker", "list"},
                                                                  {"topic", "create", "t"},
@@ -214,6 +300,10 @@ TEST_F(KafkaCommandsTest, WrongLinesAreRefusedBeforeAnyBrokerIsAsked) {
                                              {"group", "reset-offsets", "g", "--to-datetime", "soon"},
                                              {"group", "reset-offsets", "g", "--to-latest", "--topic", "t:x"},
                                              {"consume", "t", "--from", "soon"},
+                                             {"consume", "t", "--until", "17"},
+                                             {"consume", "t", "--from=-1h", "--until=-2h"},
+                                             {"produce", "t", "--from-json", "-K", ":"},
+                                             {"produce", "t", "--keep-partition"},
                                              {"consume", "t", "-f", "json"},
                                              {"consume", "t", "-f", "%x"},
                                              {"consume", "t", "-f", "%s%"},

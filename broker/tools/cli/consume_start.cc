@@ -1,0 +1,97 @@
+#include "broker/tools/cli/consume_start.h"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/kafka_groups.h"
+#include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/last_records.h"
+#include "broker/tools/cli/record_text.h"
+
+namespace synod::cli {
+namespace {
+
+// Says where reading starts instead, if `offset` is not in the logs of some partitions.
+void TellOffsetOutsideLogs(Environment& env, int64_t offset, const std::map<TopicPartition, LogRange>& logs) {
+  std::vector<int32_t> past_end, deleted;
+  for (const auto& [partition, log] : logs) {
+    if (offset > log.end) past_end.push_back(partition.partition);
+    if (offset < log.first) deleted.push_back(partition.partition);
+  }
+  // A number this large is more likely a Unix time.
+  const std::string advice = offset < 1'000'000'000 ? "" : absl::StrCat("; if it is a time, use --from @", offset);
+  if (!past_end.empty())
+    env.Notice(absl::StrCat("offset ", offset, " is past the end of ", PartitionsText(past_end),
+                            ", so reading starts at the end", advice));
+  if (!deleted.empty())
+    env.Notice(absl::StrCat("offset ", offset, " was deleted from ", PartitionsText(deleted),
+                            ", so reading starts at the oldest record"));
+}
+
+// Moves the starts, which are `count` offsets before the ends of the logs, back to `count` records before them.
+void StartAtLastRecords(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers,
+                        const std::map<TopicPartition, LogRange>& logs, int64_t count, Offsets* starts) {
+  for (const auto& [partition, log] : logs) {
+    const auto start = StartOfLastRecords(brokers, partition, log, count, o.isolation_level());
+    if (start.ok()) {
+      (*starts)[partition] = *start;
+    } else {
+      env.Notice(absl::StrCat("cannot count the records of ", ToString(partition), " (", start.status().message(),
+                              "), so reading starts ", count, " offsets before the end"));
+    }
+  }
+}
+
+}  // namespace
+
+int AssignPartitions(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers, KafkaClient& client,
+                     const kafka::Topic& topic, LogPosition from) {
+  std::vector<TopicPartition> partitions;
+  for (const auto& [id, partition] : topic.partitions) {
+    if (o.partitions.empty()) partitions.push_back({o.topic, id});
+  }
+  for (const int32_t id : o.partitions) {
+    if (id >= static_cast<int32_t>(topic.partitions.size()))
+      return env.Refuse(
+          absl::StrCat(o.topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
+    partitions.push_back({o.topic, id});
+  }
+  const bool by_time = from.kind == LogPosition::Kind::kTime;
+  auto logs = LogsOf(brokers, partitions, by_time ? std::optional(from.value) : std::nullopt, o.isolation_level());
+  if (!logs.ok()) return FailBrokers(env, logs.status(), o.topic);
+  // librdkafka would wait for a coordinator that it may not look up, until its timeout.
+  const absl::Status located = o.group.empty() ? absl::OkStatus() : GroupCoordinator(brokers, o.group).status();
+  if (absl::IsFailedPrecondition(located)) return env.Fail(located);
+  Offsets start;
+  for (const TopicPartition& partition : partitions) start[partition] = RD_KAFKA_OFFSET_INVALID;
+  const PartitionList committed = ToList(start);
+  const auto asked = o.group.empty() ? RD_KAFKA_RESP_ERR_NO_ERROR
+                                     : rd_kafka_committed(client.handle(), committed.get(), brokers.timeout_ms());
+  if (asked != RD_KAFKA_RESP_ERR_NO_ERROR) return FailBrokers(env, KafkaStatus(asked, "group " + o.group));
+  std::map<TopicPartition, LogRange> without_commit;
+  for (const TopicPartition& partition : partitions) {
+    const auto log = logs->find(partition);
+    if (log == logs->end())
+      return env.Fail(absl::UnavailableError(ToString(partition) + " has no leader to read from"));
+    const auto* const present =
+        rd_kafka_topic_partition_list_find(committed.get(), partition.topic.c_str(), partition.partition);
+    start[partition] = present->offset >= 0 ? present->offset : *Resolve(from, log->second);
+    if (present->offset < 0) without_commit.insert(*log);
+  }
+  if (from.kind == LogPosition::Kind::kOffset) TellOffsetOutsideLogs(env, from.value, without_commit);
+  if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, brokers, without_commit, from.value, &start);
+  const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
+}
+
+int SubscribeToTopic(Environment& env, const ConsumeOptions& o, KafkaClient& client) {
+  const PartitionList topics = ToList({{{o.topic, RD_KAFKA_PARTITION_UA}, RD_KAFKA_OFFSET_INVALID}});
+  const auto error = rd_kafka_subscribe(client.handle(), topics.get());
+  return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
+}
+
+}  // namespace synod::cli
