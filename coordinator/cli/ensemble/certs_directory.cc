@@ -91,8 +91,6 @@ absl::StatusOr<bool> CertsDirectory::Prepare(const std::string& password_file) {
     SYNOD_RETURN_IF_ERROR(Write(certificate, authority_.certificate, /*secret=*/false));
   } else {
     SYNOD_ASSIGN_OR_RETURN(authority_.certificate, ReadCertsFile(certificate));
-    SYNOD_ASSIGN_OR_RETURN(std::string key_text, ReadCertsFile(key));
-    authority_.key = Secret(std::move(key_text));
   }
   if (files_.Exists(trust_store)) return create;
   const absl::StatusOr<std::string> store = Pkcs12TrustStore(authority_.certificate, password_);
@@ -118,6 +116,13 @@ absl::Status CertsDirectory::PreparePassword(const std::string& password_file) {
 }
 
 absl::Status CertsDirectory::Issue(Kind kind, const CertificateRequest& request) {
+  // It is kept off the servers, and a listing does without it.
+  if (authority_.key.empty()) {
+    const std::string path = root_ + "/ca.key";
+    if (!files_.Exists(path)) return absl::FailedPreconditionError(path + " is missing; put it back for this command");
+    SYNOD_ASSIGN_OR_RETURN(std::string key, ReadCertsFile(path));
+    authority_.key = Secret(std::move(key));
+  }
   const std::string directory = PathOf(kind, request.name);
   KeyAndCertificate own;
   const bool has_key = files_.Exists(directory + "/key.pem");
