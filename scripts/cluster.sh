@@ -224,7 +224,8 @@ secure_broker_settings() {
 # The brokers have no chroot, so whoever may write / could replace /controller. Done once: the administrator may change it later.
 restrict_root() {
   [[ ! -f $data/root-restricted ]] || return 0
-  env -u SYNOD_CACERT -u SYNOD_CERT -u SYNOD_KEY -u SYNOD_AUTH -u SYNOD_AUTH_FILE "$bin/synod" --servers "$(addresses "$servers" client_port)" \
+  env -u SYNOD_PROFILE -u SYNOD_CACERT -u SYNOD_CERT -u SYNOD_KEY -u SYNOD_AUTH -u SYNOD_AUTH_FILE \
+    "$bin/synod" --servers "$(addresses "$servers" client_port)" \
     --client-config "$data/tls/users/admin/zookeeper-client.properties" --timeout 60s \
     acl set / x509:CN=admin:cdrwa,x509:CN=broker:cdrwa,world:anyone:r >/dev/null || fail "cannot set the ACL of /"
   touch "$data/root-restricted"

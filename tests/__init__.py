@@ -12,6 +12,9 @@ CLIENTS = BUILD / "tests/interop"
 
 # Suites start other modules of this package as programs, from other directories.
 os.environ["PYTHONPATH"] = str(ROOT)
+# The profiles of the developer and of the host must not direct `synod` to a real cluster.
+os.environ["SYNOD_PROFILE_DIR"] = os.devnull
+os.environ.pop("SYNOD_PROFILE", None)
 
 
 def _refuse_undeclared_input(event, arguments):

@@ -106,6 +106,7 @@ function(synod_register_test name)
   list(TRANSFORM ARG_INPUTS PREPEND ${PROJECT_SOURCE_DIR}/)
   set(required ${ARG_PROGRAMS} ${ARG_INPUTS})
   list(TRANSFORM ARG_SHARE REPLACE "=" "=set:")
+  list(APPEND ARG_ENVIRONMENT SYNOD_PROFILE_DIR=/dev/null)  # no profile of the developer or the host
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} COST ${ARG_COST} LABELS "${ARG_LABELS}" RUN_SERIAL ${ARG_SERIAL}
     ENVIRONMENT "${ARG_ENVIRONMENT}" ENVIRONMENT_MODIFICATION "${ARG_SHARE}" REQUIRED_FILES "${required}")
 endfunction()

@@ -225,6 +225,7 @@ class ArgumentScanner {
     for (const CLI::App* app = scope_; app != nullptr; app = app->get_parent()) {
       const CLI::Option* option = app->get_option_no_throw(name);
       if (option == nullptr) continue;
+      if (app->get_parent() == nullptr) out_.global_flags.insert(option->get_single_name());
       help_ = help_ || option == app->get_help_ptr();
       return option;
     }

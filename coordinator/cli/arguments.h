@@ -6,6 +6,7 @@
 #pragma once
 
 #include <CLI/App.hpp>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@ struct ProtectedArguments {
   std::vector<std::string> for_parser;  // in reverse order, for CLI::App::parse
   std::vector<std::string> command;     // the COMMAND after "--" of create, lock and elect
   std::string verb;                     // "topic create"; empty if there is none
+  std::set<std::string> global_flags;   // the global options among the words, by their first name without dashes
 };
 
 // Call once per parser, after all verbs were added. InvalidArgument, naming the word: an unknown command or option, an

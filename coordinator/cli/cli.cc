@@ -8,13 +8,11 @@
 #include "coordinator/cli/arguments.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/operation_text.h"
+#include "coordinator/cli/profile_choice.h"
 #include "coordinator/cli/shell.h"
 
 namespace synod::cli {
 namespace {
-
-// librdkafka counts milliseconds in 32 bits.
-constexpr int kMaxTimeoutDays = 21;
 
 constexpr char kFooter[] =
     "Without a command, synod starts an interactive shell with history and completion. If standard input is a pipe or "
@@ -35,6 +33,9 @@ constexpr char kFooter[] =
     "  75, 76  lock and elect: lost, or not acquired in time; otherwise they exit with the code of their command\n"
     "  128+N   interrupted by signal N; watch, consume and top exit with 0 after Ctrl-C\n\n"
     "Environment:\n"
+    "  SYNOD_PROFILE   default for --profile\n"
+    "  SYNOD_PROFILE_DIR\n"
+    "                  the only directory of profiles, in place of ~/.config/synod/profiles and /etc/synod/profiles\n"
     "  SYNOD_SERVERS   default for --servers\n"
     "  SYNOD_BROKERS   default for --brokers\n"
     "  SYNOD_AUTH      default for --auth; unlike an argument, it is not visible to other users of the machine\n"
@@ -92,12 +93,14 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
     return CLI::Validator([out, max_days](std::string& text) { return CheckTime(text, max_days, out); }, "TIME");
   };
   static std::string ignored;
+  CLI::Option* profile = app.add_option("--profile", settings.profile,
+                                        "Take the connection options from this profile (default: the selected one)");
   app.add_option("--servers", settings.servers,
                  "Connect string: host:port,host:port[/chroot], with each coordinator's clientPort or grpcPort");
   app.add_option("--timeout", ignored, "How long to wait for a response (default 10s)")
       ->check(time(&settings.timeout, kMaxTimeoutDays));
   app.add_option("--session-timeout", ignored, "Session timeout (default 10s)")
-      ->check(time(&settings.session_timeout, 1));
+      ->check(time(&settings.session_timeout, kMaxSessionTimeoutDays));
   app.add_option("--strength", settings.strength,
                  "Consistency level of reads: linearizable (default), session (default in the shell) or local")
       ->transform(OneOf<client::ReadStrength>({{"session", client::ReadStrength::kSession},
@@ -116,6 +119,7 @@ void AddGlobalOptions(CLI::App& app, Settings& settings, bool shell) {
   // A shell's session acts for whoever it was started for, and those added by `auth`; and it keeps the brokers it was
   // given.
   if (shell) return;
+  profile->envname("SYNOD_PROFILE");
   brokers->envname("SYNOD_BROKERS");
   command_config->envname("SYNOD_COMMAND_CONFIG");
   app.add_option("--auth", settings.auth,
@@ -140,6 +144,8 @@ int Parse(CLI::App& app, const std::vector<std::string>& words, Environment& env
   auto arguments = ProtectArguments(app, words);
   if (!arguments.ok()) return refuse(std::string(arguments.status().message()));
   env.command = std::move(arguments->command);
+  env.verb = arguments->verb;
+  env.global_flags = std::move(arguments->global_flags);
   try {
     app.parse(arguments->for_parser);
     return -1;
@@ -158,7 +164,7 @@ void AddAllVerbs(CLI::App& app, Environment& env, Run& run) {
     add(app, env, run);
   }
   env.add_broker_verbs(app, env, run);
-  for (auto add : {&AddBackup, &AddBackups, &AddMigrate, &AddTop, &AddSession, &AddLimit, &AddCerts})
+  for (auto add : {&AddBackup, &AddBackups, &AddMigrate, &AddTop, &AddSession, &AddLimit, &AddCerts, &AddProfile})
     add(app, env, run);
   AddZkCliVerbs(app, env, run);
 }
@@ -176,17 +182,23 @@ int RunVerb(Environment& env, std::vector<std::string> words) {
   const Settings kept = env.settings;
   DefineShellLine(app, env, run);
   int code = Parse(app, words, env);
-  if (code < 0) code = run ? run() : kExitUsage;
+  if (code < 0) {
+    const absl::Status allowed = CheckLineKeepsProfile(env);
+    if (allowed.ok()) AnnounceProfile(env, app);
+    code = !allowed.ok() ? env.UsageError(std::string(allowed.message())) : run ? run() : kExitUsage;
+  }
   env.settings = kept;  // an option given with one command holds for it alone
   return code;
 }
 
 int RunCommandLine(std::vector<std::string> arguments, const std::string& default_servers, bool interactive,
-                   Streams streams, AddVerbs add_broker_verbs, const std::string& version) {
+                   Streams streams, AddVerbs add_broker_verbs, const std::string& version,
+                   const ProfileDirectories& profiles) {
   Settings settings;
   settings.servers = default_servers;
   Environment env(settings, streams);
   env.add_broker_verbs = add_broker_verbs;
+  env.profile_directories = profiles;
   CLI::App app("Command-line client for Synod's ZooKeeper-compatible ensemble and Kafka-protocol brokers.", "synod");
   Run run;
   app.fallthrough();  // global options may stand behind the verb; the verbs inherit this
@@ -203,7 +215,11 @@ int RunCommandLine(std::vector<std::string> arguments, const std::string& defaul
     env.io.out << "synod " << version << "\n";
     return kExitOk;
   }
-  if (!AskForPasswords(env)) return kExitUsage;
+  if (const absl::Status chosen = ChooseProfile(env); !chosen.ok())
+    return env.UsageError(std::string(chosen.message()));
+  if (run) AnnounceProfile(env, app);
+  // `profile create` refuses --auth.
+  if (!env.verb.starts_with("profile ") && !AskForPasswords(env)) return kExitUsage;
   // A single command has no session whose writes it could see: another server may not have applied yet what the last
   // command wrote.
   if (run && !env.settings.strength_given) env.settings.strength = client::ReadStrength::kLinearizable;

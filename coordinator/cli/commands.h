@@ -61,8 +61,10 @@ void AddTop(CLI::App& app, Environment& env, Run& run);         // top_command.c
 void AddSession(CLI::App& app, Environment& env, Run& run);     // session_commands.cc
 void AddBackups(CLI::App& app, Environment& env, Run& run);     // backups_command.cc
 void AddLimit(CLI::App& app, Environment& env, Run& run);       // limit_commands.cc
+void AddProfile(CLI::App& app, Environment& env, Run& run);     // profile_command.cc
 
 // The verbs of `ensemble` that change the membership; membership_commands.cc.
 void AddMembershipVerbs(CLI::App& ensemble, Environment& env, Run& run);
+void AddEnsembleWait(CLI::App& ensemble, Environment& env, Run& run);  // wait_command.cc
 
 }  // namespace synod::cli

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/cli.h"
+#include "coordinator/cli/profile_store.h"
 #include "coordinator/cli/words.h"
 
 namespace synod::cli {
@@ -53,6 +54,12 @@ bool ExistingTopicFollows(const ParserPosition& at) {
   const CLI::Option* topic = at.command->get_option_no_throw("TOPIC");
   return topic != nullptr && at.command->get_name() != "create" &&
          at.arguments < static_cast<size_t>(topic->get_items_expected_max());
+}
+
+bool ExistingProfileFollows(const ParserPosition& at) {
+  if (at.awaits_value != nullptr) return at.awaits_value->check_lname("profile");
+  return at.command->get_option_no_throw("PROFILE") != nullptr && at.command->get_name() != "create" &&
+         at.arguments == 0;
 }
 
 std::vector<std::string> ChildNamesOf(Environment& env, const std::string& parent) {
@@ -139,6 +146,8 @@ std::vector<std::string> Completions(Environment& env, const std::vector<std::st
     }
   } else if (ExistingTopicFollows(at)) {
     names = ChildNamesOf(env, "/brokers/topics");
+  } else if (ExistingProfileFollows(at)) {
+    for (const Profile& profile : ProfileStore(env.profile_directories).List()) names.push_back(profile.name);
   } else if (word.starts_with('/')) {
     return PathsBeginningWith(env, word);
   } else if (at.awaits_value == nullptr && at.arguments == 0) {

@@ -37,7 +37,7 @@ bool Environment::LoadTls() {
   if (loaded.ok()) {
     tls_ = *loaded;
   } else {
-    UsageError(std::string(loaded.status().message()));
+    UsageError(std::string(loaded.status().message()) + profile.file_advice);
   }
   return loaded.ok();
 }
@@ -72,7 +72,7 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
       // USER:PASSWORD in place of the file's name (A18).
       const size_t colon = path.find(':');
       const std::string shown = colon == std::string::npos ? path : path.substr(0, colon) + ":***";
-      UsageError("--auth-file " + shown + ": " + std::string(credential.status().message()));
+      UsageError("--auth-file " + shown + ": " + std::string(credential.status().message()) + profile.file_advice);
       return false;
     }
     if (absl::StripAsciiWhitespace(credential->credential).size() != credential->credential.size())

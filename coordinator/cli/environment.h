@@ -7,6 +7,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,9 +34,17 @@ class Environment;
 using Run = std::function<int()>;
 using AddVerbs = void (*)(CLI::App& app, Environment& env, Run& run);
 
+// The cluster of the tutorial.
+inline constexpr char kDefaultServers[] = "127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283";
+// librdkafka counts milliseconds in 32 bits.
+inline constexpr int kMaxTimeoutDays = 21;
+inline constexpr int kMaxSessionTimeoutDays = 1;
+
 struct Settings {
+  std::string profile;  // of --profile or SYNOD_PROFILE
   std::string servers;
-  std::string brokers;  // empty: those registered in the ensemble
+  bool servers_given = false;  // by a flag, a variable or a profile
+  std::string brokers;         // empty: those registered in the ensemble
   absl::Duration timeout = absl::Seconds(10);
   absl::Duration session_timeout = absl::Seconds(10);
   client::ReadStrength strength = client::ReadStrength::kSession;
@@ -46,6 +55,19 @@ struct Settings {
   TlsArguments tls;
   std::string command_config;   // Kafka's client properties
   std::string broker_listener;  // empty: chosen by its security protocol
+};
+
+// An empty one has no profiles.
+struct ProfileDirectories {
+  std::string user;
+  std::string system;
+};
+
+struct ProfileInUse {
+  std::string name;    // empty: none
+  bool named = false;  // false: it is only the selected one
+  bool one_of_several = false;
+  std::string file_advice;  // ends a message about a file that cannot be used
 };
 
 struct Streams {
@@ -114,6 +136,10 @@ class Environment {
 
   Settings settings;
   Streams io;
+  ProfileDirectories profile_directories;
+  ProfileInUse profile;
+  std::string verb;                    // of the command line that was parsed last, such as "topic create"
+  std::set<std::string> global_flags;  // the global options on it, without dashes
   AddVerbs add_broker_verbs = nullptr;
   // Set by add_broker_verbs. With `contact`, each broker must also answer a request. Null after a message.
   std::unique_ptr<BrokerMonitor> (*monitor_brokers)(Environment& env, bool contact) = nullptr;

@@ -16,6 +16,7 @@
 #include "coordinator/cli/cli.h"
 #include "coordinator/cli/credential_arguments.h"
 #include "coordinator/cli/exit_code.h"
+#include "coordinator/cli/profile_store.h"
 
 int main(int argc, char** argv) {
   // Debian's Abseil checks the order of all locks by default, which costs gRPC a tenth of its time.
@@ -27,12 +28,12 @@ int main(int argc, char** argv) {
   synod::cli::HideCredentialArguments(argc, argv);
   const char* servers = getenv("SYNOD_SERVERS");
   const bool given = servers != nullptr && *servers != '\0';
-  const int code =
-      synod::cli::RunCommandLine(std::move(arguments), given ? servers : "127.0.0.1:2281,127.0.0.1:2282,127.0.0.1:2283",
-                                 isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
-                                 {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0, isatty(STDERR_FILENO) != 0,
-                                  isatty(STDOUT_FILENO) != 0},
-                                 synod::cli::AddBrokerVerbs, synod::kBuildVersion);
+  const int code = synod::cli::RunCommandLine(std::move(arguments), given ? servers : synod::cli::kDefaultServers,
+                                              isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
+                                              {std::cin, std::cout, std::cerr, isatty(STDIN_FILENO) != 0,
+                                               isatty(STDERR_FILENO) != 0, isatty(STDOUT_FILENO) != 0},
+                                              synod::cli::AddBrokerVerbs, synod::kBuildVersion,
+                                              synod::cli::DefaultProfileDirectories());
   if (std::cout.flush()) return code;
   // A reader that went away wanted no more; anything else is output that the user misses.
   pollfd out = {STDOUT_FILENO, POLLOUT, 0};

@@ -43,6 +43,7 @@ constexpr char kHelp[] =
     "produce TOPIC VALUE ... [-k KEY]    consume TOPIC [--from beginning|end|OFFSET|-N|TIME] [--group GROUP] "
     "[--until-end]\n"
     "certs DIRECTORY [--host NAME] [--user NAME]   cluster secure|unsecure\n"
+    "profile create|set|list|show|use|delete       ensemble wait ID   broker wait ID\n"
     "help                                COMMAND --help          quit\n"
     "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
     "setquota, delquota, addWatch, removewatches, config, close\n";
@@ -155,11 +156,12 @@ int RunInteractive(Environment& env) {
   const std::string history = HistoryFile();
   if (!history.empty()) LoadHistory(history);
   env.io.out << "Synod shell on " << env.settings.servers << ". Type `help` for the commands, or Ctrl-D to exit.\n";
+  const std::string prompt = env.profile.name.empty() ? "synod> " : "synod (" + env.profile.name + ")> ";
   int first_failed = kExitOk;
   for (;;) {
     PrintEvents(env);
     line_start = SignalMark();
-    char* line = readline("synod> ");
+    char* line = readline(prompt.c_str());
     if (line == nullptr) break;
     const std::string text = line;
     free(line);

@@ -1,5 +1,6 @@
 """The installed man pages and bash completion."""
 import re
+import tempfile
 
 from tests.packaging.harness import COMMANDS, check, contains, equal, run
 
@@ -32,11 +33,12 @@ def man_pages_have_every_command_and_option_of_the_help(prefix):
 
 
 def bash_completes_commands_and_options(prefix):
-    def complete(line):
+    def complete(line, **options):
         words = line.split(" ")
         script = """source "$1"; shift; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
                     read -ra spec < <(complete -p "$1"); "${spec[-2]}"; echo "${COMPREPLY[*]}" """
-        return set(run("bash", "-c", script, "bash", prefix / "share/bash-completion/completions" / words[0], *words).split())
+        completion = prefix / "share/bash-completion/completions" / words[0]
+        return set(run("bash", "-c", script, "bash", completion, *words, **options).split())
 
     for line, expected in {
         "synod to": {"top", "topic"},
@@ -60,3 +62,8 @@ def bash_completes_commands_and_options(prefix):
         "synod-cluster down --": {"--data"},
     }.items():
         equal(complete(line), expected, line)
+    with tempfile.TemporaryDirectory() as profiles:
+        environment = {"SYNOD_PROFILE_DIR": profiles, "PATH": f"{prefix}/bin:/usr/bin:/bin"}
+        run(prefix / "bin/synod", "profile", "create", "prod", "--servers", "localhost:1", env=environment)
+        for line, expected in {"synod --profile ": {"prod"}, "synod profile use p": {"prod"}, "synod profile create ": set()}.items():
+            equal(complete(line, env=environment), expected, line)

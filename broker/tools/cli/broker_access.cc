@@ -75,7 +75,8 @@ std::shared_ptr<const KafkaSecurity> BrokerSecurity(Environment& env, int* code)
   auto security = ReadKafkaSecurity(env.settings.command_config);
   if (!security.ok()) {
     const absl::Status& status = security.status();
-    *code = absl::IsUnauthenticated(status) ? env.Fail(status) : env.UsageError(std::string(status.message()));
+    *code = absl::IsUnauthenticated(status) ? env.Fail(status)
+                                            : env.UsageError(std::string(status.message()) + env.profile.file_advice);
     return nullptr;
   }
   if (!(*security)->warning.empty()) env.Notice(env.settings.command_config + ": " + (*security)->warning);

@@ -180,10 +180,11 @@ void AddBackup(CLI::App& app, Environment& env, Run& run) {
       "  synod backup synod.backup --auth-file /var/lib/synod/synod-admin.token\n"
       "  synod backup --verify synod.backup\n"
       "  synod backup --follow /backups/archive --auth-file admin.auth");
-  verb->callback([options, &app, &env, &run] {
-    const char* const variable = std::getenv("SYNOD_SERVERS");
-    options->servers_given = env.shell || app.count("--servers") > 0 || (variable != nullptr && *variable != 0);
-    run = [options, &env] { return RunBackup(env, *options); };
+  verb->callback([options, &env, &run] {
+    run = [options, &env] {
+      options->servers_given = env.shell || env.settings.servers_given;
+      return RunBackup(env, *options);
+    };
   });
 }
 

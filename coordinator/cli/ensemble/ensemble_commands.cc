@@ -487,7 +487,7 @@ void AddEnsemble(CLI::App& app, Environment& env, Run& run) {
   add("status", "Print the role, term, zxid and load of each coordinator in --servers, and the other members' state",
       &Status);
   add("members", "List the members of the ensemble", &Members);
-  AddMembershipVerbs(*group, env, run);
+  for (auto add_verbs : {&AddEnsembleWait, &AddMembershipVerbs}) add_verbs(*group, env, run);
   auto target = std::make_shared<std::optional<uint32_t>>();
   CLI::App* transfer = group->add_subcommand("transfer", "Transfer leadership to another voting member");
   transfer->add_option("ID", *target, "Server ID of the new leader (default: the most up-to-date voting member)");

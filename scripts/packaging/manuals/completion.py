@@ -28,7 +28,7 @@ TEMPLATE = """\
       path+=" $word"
     fi
   done
-  if [[ -n $is_value ]]; then
+{profiles}  if [[ -n $is_value ]]; then
     return
   elif [[ $current == -* ]]; then
     mapfile -t COMPREPLY < <(compgen -W "${{options[$path]}}" -- "$current")
@@ -37,6 +37,13 @@ TEMPLATE = """\
   fi
 }}
 complete -o default -F {function} {name}
+"""
+PROFILES = """\
+  local before=${COMP_WORDS[COMP_CWORD - 1]}
+  if [[ $before == --profile || ($path == *" profile $before" && " set show use delete " == *" $before "* && $current != -*) ]]; then
+    mapfile -t COMPREPLY < <(compgen -W "$("${COMP_WORDS[0]}" profile list --names 2>/dev/null)" -- "$current")
+    return
+  fi
 """
 
 
@@ -50,6 +57,7 @@ def render(root: Command, inherited: dict[str, bool]) -> str:
     options = {path: inherited | command.options for path, command in commands.items()}
     return TEMPLATE.format(
         name=root.words[0],
+        profiles=PROFILES if "--profile" in root.options else "",
         function="_" + root.words[0].replace("-", "_"),
         subcommands=rows({path: [below.words[-1] for below in command.subcommands] for path, command in commands.items()}),
         options=rows({path: list(names) for path, names in options.items()}),

@@ -307,11 +307,9 @@ void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run) {
       "  synod topic backup /backups/topics\n"
       "  synod topic backup s3://backups/prod --store-config store.properties --follow\n"
       "  synod topic backup /backups/topics --verify");
-  verb->callback([o, &topic, &env, &run] {
-    const char* const variable = std::getenv("SYNOD_SERVERS");
-    o->servers_given =
-        env.shell || topic.get_parent()->count("--servers") > 0 || (variable != nullptr && *variable != 0);
+  verb->callback([o, &env, &run] {
     run = [o, &env] {
+      o->servers_given = env.shell || env.settings.servers_given;
       return o->Run(env, [&](stores::ObjectStore* store, Interrupts& interrupts) {
         return RunTopicBackup(env, *o, store, interrupts);
       });

@@ -13,6 +13,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/placement/maintenance_plan.h"
 #include "broker/tools/cli/placement/reassignment_store.h"
+#include "broker/tools/cli/placement/wait_command.h"
 #include "broker/tools/client/configs.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -208,6 +209,7 @@ void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run) {
       "It exits with 1 if stopping the broker would take a partition offline or below min.insync.replicas.\n"
       "Maintenance lasts until --end, also across restarts. The command needs --servers, not --brokers.");
   verb->callback([arguments, &env, &run] { run = [arguments, &env] { return Maintain(env, *arguments); }; });
+  AddBrokerWait(broker, env, run);
 }
 
 }  // namespace synod::cli
