@@ -1,4 +1,4 @@
-"""Runs the commands of docs/runbooks.md, as written, on machines that have the Debian package's layout and sample configurations."""
+"""Runs the commands of the runbooks and the checklist, as written, on machines with the package's layout and sample configurations."""
 import json
 import os
 import re
@@ -23,9 +23,20 @@ def read_page(name="runbooks.md"):
     return {title: re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S) for title, text in sections}
 
 
-BLOCKS = read_page()
+BLOCKS = read_page() | read_page("production.md")
 PREAMBLE, = BLOCKS.pop("Before you start")
 not_run = {(title, index) for title, blocks in BLOCKS.items() for index in range(len(blocks))}
+# The runbooks of release 0.4 had users copy these, and the options of a secured cluster.
+COPIED_FUNCTIONS = """
+admin() {
+  sudo -u synod synod --servers "$SERVERS" --auth-file /var/lib/synod/coordinator/synod-admin.token \\
+    $(cat /etc/synod/admin.options 2>/dev/null) "$@"
+}
+ready() { curl --fail --silent --retry 900 --retry-delay 1 --retry-all-errors "http://$HOSTNAME:8080/ready"; }
+caught_up() { curl --fail --silent --retry 86400 --retry-delay 1 --retry-all-errors "http://$HOSTNAME:8090/caught-up"; }
+"""
+COPIED_OPTIONS = ("--cacert /etc/synod/tls/ca.pem --cert /etc/synod/tls/users/admin/keystore.pem "
+                  "--command-config /etc/synod/tls/users/admin/kafka-client.properties\n")
 
 
 def set_up():
@@ -125,8 +136,14 @@ class Fleet:
             equal(machine.run("sudo find /var/lib/synod/*/ -mindepth 1 -ignore_readdir_race ! -user synod"), "", "files of another user")
         return output
 
+    def secure(self):
+        """Also adds the user alice with the password s3cret, who may use the topic payments."""
+        for index in range(3):
+            self.follow("Secure the cluster", index)
+        self.follow("Add a user", 0, typed="s3cret\n")
+
     def admin(self, words, code=0):
-        return self[1].run(f"admin {words}", code).strip()
+        return self[1].run(f"sudo synod {words}", code).strip()
 
     def wait_for_voters(self, *numbers):
         def settled():

@@ -1,6 +1,7 @@
 #!/usr/bin/python3 -I
 """Stand-ins for systemctl, sudo, ssh and apt-get on the machines of runbooks_test.py. The name that it is called by chooses one."""
 import os
+import re
 import select
 import signal
 import socket
@@ -10,19 +11,37 @@ from pathlib import Path
 
 STATE = Path("/run/synod")  # each machine has its own
 CONFIGS = {"synod-coordinator": "/etc/synod/zoo.cfg", "synod-broker": "/etc/synod/server.properties"}
+BACKUPS = {"synod-topic-backup": (["topic", "backup"], "TOPIC_BACKUP"), "synod-ensemble-backup": (["backup"], "ENSEMBLE_BACKUP")}
+
+
+def launch(unit, program, words, environment):
+    """As the unit files say: User=synod, UMask=0027."""
+    with open(f"/var/log/synod/{unit}.journal", "ab") as journal:
+        process = subprocess.Popen([STATE / "installed" / program, *words], user="synod", group="synod", extra_groups=[], umask=0o027,
+                                   cwd="/", env={"HOME": "/var/lib/synod", **environment}, stdin=subprocess.DEVNULL, stdout=journal,
+                                   stderr=journal, start_new_session=True)
+    (STATE / f"{unit}.pid").write_text(str(process.pid))
+    return process
+
+
+def start_backup(unit):
+    """Type=exec, EnvironmentFile=/etc/synod/backup.env."""
+    environment = dict(re.findall(r"^(\w+)=(.*)", Path("/etc/synod/backup.env").read_text(), re.M))
+    verb, variable = BACKUPS[unit]
+    launch(unit, "synod", [*verb, "--follow", *environment[variable].split()], environment)
 
 
 def start(unit):
-    """As the unit file says: Type=notify, User=synod, UMask=0027."""
+    """The servers have Type=notify."""
     if (STATE / f"{unit}.pid").exists():
         return
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications, open(f"/var/log/synod/{unit}.journal", "ab") as journal:
+    if unit in BACKUPS:
+        start_backup(unit)
+        return
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifications:
         address = f"synod-{os.getpid()}"
         notifications.bind(f"\0{address}")
-        process = subprocess.Popen([STATE / "installed" / unit, CONFIGS[unit]], user="synod", group="synod", extra_groups=[], umask=0o027,
-                                   cwd="/", env={"NOTIFY_SOCKET": f"@{address}"}, stdin=subprocess.DEVNULL, stdout=journal,
-                                   stderr=journal, start_new_session=True)
-        (STATE / f"{unit}.pid").write_text(str(process.pid))
+        process = launch(unit, unit, [CONFIGS[unit]], {"NOTIFY_SOCKET": f"@{address}"})
         ended = os.pidfd_open(process.pid)
         while ended not in select.select([notifications, ended], [], [])[0]:
             if b"READY=1" in notifications.recv(4096):
@@ -45,11 +64,20 @@ def stop(unit, how=signal.SIGTERM):
     select.select([process], [], [])
 
 
+def try_restart(unit):
+    if (STATE / f"{unit}.pid").exists():
+        stop(unit)
+        start(unit)
+
+
 def systemctl(*words):
     steps = {"start": [start], "enable --now": [start], "stop": [stop], "disable --now": [stop], "restart": [stop, start],
-             "kill --signal=KILL": [lambda unit: stop(unit, signal.SIGKILL)]}
-    for step in steps[" ".join(words[:-1])]:
-        step(words[-1])
+             "kill --signal=KILL": [lambda unit: stop(unit, signal.SIGKILL)], "try-restart": [try_restart]}
+    units = [word for word in words if word in CONFIGS or word in BACKUPS]
+    chosen = steps[" ".join(words[:-len(units)])]
+    for unit in units:
+        for step in chosen:
+            step(unit)
 
 
 def sudo(*words):

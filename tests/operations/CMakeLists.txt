@@ -4,14 +4,15 @@ set(with_brokers backup_health broker_recovery data_loss disks drain helm helm_t
 set(monitoring_options INPUTS scripts/packaging/monitoring docs/groups.md docs/links.md docs/monitoring.md docs/runbooks.md
   docs/topic_backup.md docs/troubleshooting.md)
 set(pauses_options SHARE SYNOD_PAUSES=3)
-set(runbooks_options LABELS root INPUTS docs/runbooks.md docs/security.md docs/cli.md scripts/packaging/config)
+set(runbooks_options TIMEOUT 1200 LABELS root helm INPUTS docs/runbooks.md docs/production.md docs/cli.md scripts/garage.sh
+  scripts/packaging/config)
 set(disks_options LABELS root PROGRAMS kafka_driver SHARE SYNOD_DISK_RECORDS=10 INPUTS broker/protocol/messages.txt tests/interop/kafka/tools)
 set(restore_rights_options INPUTS broker/protocol/messages.txt docs/topic_backup.md)
 set(topic_backup_options PROGRAMS kafka_driver INPUTS scripts/cluster.sh broker/protocol/messages.txt)
 set(undelete_options PROGRAMS kafka_driver INPUTS scripts/cluster.sh broker/protocol/messages.txt)
 set(unattended_backup_options PROGRAMS kafka_driver wall_clock INPUTS scripts/cluster.sh)
 set(rebuild_options LABELS root helm PROGRAMS kafka_driver wall_clock INPUTS docs/runbooks.md docs/topic_backup.md scripts/garage.sh
-  docs/security.md docs/cli.md scripts/packaging/config)
+  docs/production.md docs/cli.md scripts/packaging/config)
 set(backup_health_options INPUTS coordinator/server/console/openapi.yaml broker/protocol/messages.txt)
 set(archive_bucket_options PROGRAMS wall_clock)
 set(outages_options TIMEOUT 2400 SHARE SYNOD_OUTAGES=3 INPUTS broker/protocol/messages.txt)

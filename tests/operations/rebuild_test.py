@@ -35,7 +35,7 @@ HOSTS = (1, 2, 3)
 
 def service(words):
     """As the package's units run it, with the backup.env that the manual describes."""
-    return f"exec sudo -u synod env SYNOD_SERVERS=host1:2181,host2:2181,host3:2181 synod {words} $(cat /etc/synod/admin.options)"
+    return f"exec sudo -u synod env SYNOD_PROFILE=host synod {words}"
 
 
 class Site(Cluster):
@@ -53,9 +53,9 @@ class Site(Cluster):
 
     def secure(self):
         """Adds the user alice, who may use the topic payments, and the backup's key. Returns the administrator's file for librdkafka."""
-        for index in range(3):
-            self.fleet.follow("Secure a new cluster", index, typed="s3cret\n")
+        self.fleet.secure()
         self._port, etc = 9093, self.fleet[1].etc
+        (etc / "admin.options").write_text(runbook.COPIED_OPTIONS)
         self.fleet[1].run("openssl rand -hex 32 | install -o synod -m 600 /dev/stdin /etc/synod/backup.key")
         login, = re.findall(r"```properties\n(.*?)```", (ROOT / "docs/cli.md").read_text(encoding="utf-8"), re.S)
         (etc / "alice").write_text(login.replace("...", "s3cret"))
@@ -104,7 +104,7 @@ def run_with_faults(site, load):
         follower.stop()
         follower = site.background("topics", TOPIC_SERVICE)
         load.advance()
-        site.fleet[number].run("sudo systemctl start synod-broker; caught_up")
+        site.fleet[number].run("sudo systemctl start synod-broker; sudo synod broker wait $ID")
     site.garage.process.send_signal(signal.SIGSTOP)
     load.advance()
     site.garage.process.send_signal(signal.SIGCONT)
@@ -166,7 +166,7 @@ def a_secured_cluster_is_rebuilt_from_an_encrypted_bucket_after_a_rehearsal(scra
 def lose_and_rebuild(site):
     site.create("orders", 3)
     site.create("table", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01")
-    site.fleet[1].run("admin create /app Tr0ub4dor; admin acl set /app x509:CN=app:cdrwa")
+    site.fleet[1].run("sudo synod create /app Tr0ub4dor; sudo synod acl set /app x509:CN=app:cdrwa")
     site.produce("orders", first := [f"order-first-{i}" for i in range(9)])
     access = access_of(site.fleet)
     archiver = site.background("ensemble", f"{ENSEMBLE_SERVICE} --upload-every 500ms")
@@ -281,7 +281,8 @@ def a_bucket_is_listed_in_pages_pruned_and_verified(scratch):
 
 
 if __name__ == "__main__":
-    runbook.BLOCKS.update(runbook.read_page("topic_backup.md") | runbook.read_page("security.md"))
+    runbook.BLOCKS.update(runbook.read_page("topic_backup.md"))
+    runbook.PREAMBLE += runbook.COPIED_FUNCTIONS
     runbook.set_up()
     sys.exit(main("rebuild", [a_secured_cluster_is_rebuilt_from_an_encrypted_bucket_after_a_rehearsal,
                               a_bucket_is_listed_in_pages_pruned_and_verified]))

@@ -153,8 +153,7 @@ class Fleet(runbook.Fleet, contextlib.ExitStack):
 
 
 def the_runbooks_work_as_written(image, options):
-    runbook.BLOCKS.update(runbook.read_page("security.md"))
-    admin = "admin --timeout 120s"
+    admin = "sudo synod --timeout 120s"
     with Fleet(image, options.package) as fleet:
         for machine in fleet.machines.values():
             machine.run("sudo apt-get install ./synod_*.deb")
@@ -163,14 +162,15 @@ def the_runbooks_work_as_written(image, options):
         fleet.follow("Add brokers")
         fleet.admin("create /kept data")
         fill(fleet[1], "orders", admin)
-        for index in range(3):
-            fleet.follow("Secure a new cluster", index, typed="s3cret\n")
-        fleet.follow("Rolling restart")
-        fleet.follow("Rolling upgrade")
+        fleet.secure()
+        for index in range(2):
+            fleet.follow("Rolling restart", index)
+        for index in (0, 2):  # the hosts have their profiles
+            fleet.follow("Rolling upgrade", index)
         fleet.follow("Back up")
         fleet.admin("set /kept changed")
         fleet.follow("Restore")
-        fleet[1].run("ready")
+        fleet.admin("ensemble wait 1")
         check_data(fleet[1], "orders", synod=admin)
         for machine in fleet.machines.values():
             machine.run("sync")
