@@ -19,7 +19,7 @@ build=(
   # the listings of S3
   libexpat1-dev
   # records with a schema
-  libavro-dev libprotoc-dev libseccomp-dev
+  libprotoc-dev libseccomp-dev
   # the console's pages
   esbuild
 )

@@ -25,6 +25,8 @@ WRITTEN = {
                  '{"order_id":"o-2","items":[]}'],
     "json": ['{"page":"/cart","n":1}', '{"page":"/home","n":1}'],
     "headers": ['{"city":"Oslo"}'],
+    "bytes": ['"CGFiY2Q="'],
+    "times": ['{"größe":"12.50","day":19782,"at":1700000000005}'],
 }
 # None of the first two occurs in the stored bytes.
 SEARCHES = {"avro": '"state":"PAID"', "protobuf": "4711", "json": '"page":"/cart"'}
@@ -41,7 +43,7 @@ def setup(site):
     state.config = properties(state, "registry", f"schema.registry.url={state.registry.url}/", f"basic.auth.user.info={LOGIN}")
     (state.server,) = site.start_ensemble(1, {**WRITE, "admin.console.schemaRegistry": state.config})
     state.api, state.brokers = Api(state.server), site.start_brokers([1])
-    for topic in WRITTEN:
+    for topic in *WRITTEN, "built-in":
         create(state, topic)
     subprocess.run([sys.executable, "-BS", ROOT / "tests/console/serializers.py", state.brokers[0].address, state.registry.url, LOGIN],
                    env={**os.environ, "PYTHONPATH": str(CLIENTS / "serializers")}, check=True)
@@ -80,6 +82,25 @@ def consume_prints_and_searches_json(state):
     before = len(state.registry.requests)
     consume(state, "avro")
     equal(len(state.registry.requests) - before, 3, "requests for the key's schema, the value's and its reference")
+
+
+def every_built_in_type_reads_as_in_googles_library(state):
+    (record,) = objects(state, "built-in")
+    equal(record.get("value_error"), None)
+    equal(record["value"], json.loads(record["key"]))
+    check({"google_type_PostalAddress", "google_protobuf_Struct", "confluent_type_Variant"} <= set(record["value"]), str(record))
+
+
+def the_console_shows_and_finds_times_as_text(state):
+    (record,) = state.api.get("/topic/records", name="times", value="2024-02-29")["records"]
+    equal(record["decoded_value"]["json"]["text"], '{"größe":"12.50","day":"2024-02-29","at":"2023-11-14T22:13:20.005Z"}')
+
+
+def an_encrypted_payload_is_named_as_a_reason(state):
+    rules = {"encodingRules": [{"name": "encrypt", "kind": "TRANSFORM", "mode": "WRITEREAD", "type": "ENCRYPT_PAYLOAD"}]}
+    write(state, "encrypted", state.registry.prefix("encrypted", '"int"', ruleSet=rules) + b"ciphertext")
+    (record,) = objects(state, "encrypted")
+    check("encoding rules may have encrypted it" in record["value_error"], str(record))
 
 
 @checked
@@ -227,4 +248,6 @@ if __name__ == "__main__":
     sys.exit(main("console-schemas", (setup, [
         consume_prints_and_searches_json, chromium_shows_and_finds_json, schemas_as_registries_return_them_are_read,
         no_record_harms_the_server_or_the_next_record, the_decoder_is_confined_and_replaced, a_failing_registry_leaves_the_bytes_and_the_id,
-        a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode, the_manuals_application_runs])))
+        a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode, the_manuals_application_runs,
+        every_built_in_type_reads_as_in_googles_library, the_console_shows_and_finds_times_as_text,
+        an_encrypted_payload_is_named_as_a_reason])))

@@ -71,7 +71,7 @@ const std::vector<HeaderGroup>& HeaderGroups() {
        {"google/protobuf/"},
        {"coordinator/server/frontdoor/grpc", "coordinator/client", "coordinator/cli", "coordinator/server",
         "broker/tools/schemas"}},
-      {"Avro and seccomp", {"avro.h", "avro/", "seccomp.h"}, {"broker/tools/schemas"}},
+      {"seccomp", {"seccomp.h"}, {"broker/tools/schemas"}},
       {"sockets",
        {"sys/socket.h", "netinet/", "arpa/inet.h", "netdb.h", "sys/epoll.h"},
        {"coordinator/raft/transport", "coordinator/server/frontdoor/grpc", "coordinator/runtime/http",

@@ -45,7 +45,7 @@ absl::StatusOr<std::shared_ptr<schemas::RecordDecoder>> MakeRecordDecoder(const 
   auto config = schemas::ReadRegistryConfig(source);
   if (!config.ok())
     return absl::InvalidArgumentError(absl::StrCat("admin.console.schemaRegistry: ", config.status().message()));
-  return std::make_shared<schemas::RecordDecoder>(*std::move(config));
+  return std::make_shared<schemas::RecordDecoder>(*std::move(config), schemas::JsonStyle::kForPeople);
 }
 
 // All that the console holds while it is in use.

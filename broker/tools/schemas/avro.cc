@@ -1,223 +1,238 @@
 // Avro as plain JSON: a union is its value, a decimal is a string of digits, and other bytes are base64.
-#include <avro.h>
-
 #include <array>
+#include <bit>
 #include <charconv>
-#include <cmath>
-#include <map>
 #include <memory>
-#include <nlohmann/json.hpp>
+#include <optional>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/civil_time.h"
+#include "broker/tools/schemas/avro_schema.h"
 #include "broker/tools/schemas/formats.h"
+#include "broker/tools/schemas/json_writer.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::schemas {
 namespace {
 
-using SchemaJson = nlohmann::ordered_json;
-using DecimalScales = std::map<std::string, size_t>;  // by the full name of a type
-constexpr size_t kMaxDecimalBytes = 128, kMaxDecimalScale = 400;
-
-// The library drops logical types, and keeps names. So a decimal of bytes becomes a record of one field, whose encoding
-// is the same.
-void NameDecimals(SchemaJson* node, std::string space, DecimalScales* scales) {
-  const auto text = [node](const char* member) {
-    return node->contains(member) && node->at(member).is_string() ? node->at(member).get<std::string>() : "";
-  };
-  const std::string type = text("type");
-  std::string name = text("name");
-  if (type == "record" || type == "fixed") {
-    if (node->contains("namespace")) space = text("namespace");
-    if (const size_t dot = name.rfind('.'); dot != std::string::npos) {
-      space = name.substr(0, dot);
-      name.erase(0, dot + 1);
-    }
-  }
-  const SchemaJson scale = node->contains("scale") ? node->at("scale") : SchemaJson(0U);
-  if (text("logicalType") == "decimal" && scale.is_number_unsigned() && scale.get<size_t>() <= kMaxDecimalScale) {
-    if (type == "fixed") (*scales)[absl::StrCat(space, ".", name)] = scale.get<size_t>();
-    // With a name it is a field, on which the specification ignores a logical type.
-    if (type != "bytes" || !name.empty()) return;
-    name = absl::StrCat("synod.Decimal", scales->size());
-    (*scales)[name] = scale.get<size_t>();
-    *node = {{"type", "record"}, {"name", name}, {"fields", {{{"name", "unscaled"}, {"type", "bytes"}}}}};
-  } else if (node->is_structured()) {
-    for (SchemaJson& child : *node) NameDecimals(&child, space, scales);
-  }
+absl::Status AvroMismatch(const std::string& why) {
+  return absl::InvalidArgumentError("the bytes do not match the schema: " + why);
 }
 
-// `bytes` is a big-endian two's complement.
-std::string DecimalText(std::string_view bytes, size_t scale) {
-  const bool negative = !bytes.empty() && (bytes[0] & 0x80) != 0;
-  std::string digits;  // the least significant first
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    int carry = static_cast<uint8_t>(negative ? ~bytes[i] : bytes[i]) + (negative && i + 1 == bytes.size() ? 1 : 0);
-    for (size_t place = 0; place < digits.size() || carry > 0; ++place, carry /= 10) {
-      if (place == digits.size()) digits += '0';
-      carry += (digits[place] - '0') * 256;
-      digits[place] = static_cast<char>('0' + carry % 10);
-    }
-  }
-  if (digits.size() <= scale) digits.resize(scale + 1, '0');
-  if (scale > 0) digits.insert(scale, ".");
-  if (negative) digits += '-';
-  return {digits.rbegin(), digits.rend()};
+uint64_t LittleEndianNumber(std::string_view bytes) {
+  uint64_t number = 0;
+  for (size_t i = bytes.size(); i > 0; --i) number = number << 8 | static_cast<uint8_t>(bytes[i - 1]);
+  return number;
 }
 
-class AvroPrinter {
+// ISO 8601. nullopt: the number is no time, or lies outside the day or the years 1 to 9999.
+std::optional<std::string> AvroTimeText(const AvroType& type, int64_t number) {
+  constexpr int64_t kDay = 86400, kFirstDay = -719162, kLastDay = 2932896;
+  if (type.logical == AvroType::kNone) return std::nullopt;
+  int64_t per_second = 1;
+  for (int64_t i = 0; i < type.scale; ++i) per_second *= 10;
+  const int64_t per_day = type.logical == AvroType::kDate ? 1 : per_second * kDay;
+  const int64_t day = number / per_day - (number % per_day < 0 ? 1 : 0), rest = (number % per_day + per_day) % per_day;
+  if (day < kFirstDay || day > kLastDay || (type.logical == AvroType::kTime && day != 0)) return std::nullopt;
+  const absl::CivilSecond at = absl::CivilSecond(1970) + (day * kDay + rest / per_second);
+  const std::string date = absl::StrFormat("%04d-%02d-%02d", at.year(), at.month(), at.day());
+  const std::string time = absl::StrFormat("%02d:%02d:%02d.%0*d", at.hour(), at.minute(), at.second(),
+                                           static_cast<int>(type.scale), rest % per_second);
+  if (type.logical == AvroType::kDate) return date;
+  if (type.logical == AvroType::kTime) return time;
+  return absl::StrCat(date, "T", time, type.logical == AvroType::kTimestamp ? "Z" : "");
+}
+
+// Avro's binary encoding of numbers and lengths.
+class AvroInput {
  public:
-  explicit AvroPrinter(const DecimalScales& scales) : scales_(scales) {}
+  explicit AvroInput(std::string_view bytes) : rest_(bytes) {}
 
-  absl::Status Print(const avro_value_t& value, int depth) {
-    if (depth > kMaxNesting) return absl::InvalidArgumentError("the data is nested more than 100 levels deep");
-    if (json_.size() > kMaxJsonBytes) return absl::InvalidArgumentError("its JSON would be larger than 16 MiB");
-    const avro_type_t type = avro_value_get_type(&value);
-    if (type == AVRO_UNION) {
-      avro_value_t branch{};
-      avro_value_get_current_branch(&value, &branch);
-      return Print(branch, depth);
-    }
-    if (const size_t* const scale = ScaleOf(value, type)) {
-      avro_value_t unscaled = value;
-      if (type == AVRO_RECORD) avro_value_get_by_index(&value, 0, &unscaled, nullptr);
-      const std::string_view bytes = BytesOf(unscaled);
-      if (bytes.size() > kMaxDecimalBytes) return absl::InvalidArgumentError("a decimal has more than 128 bytes");
-      PrintString(DecimalText(bytes, *scale));
-    } else if (type == AVRO_RECORD || type == AVRO_MAP || type == AVRO_ARRAY) {
-      return PrintChildren(value, type != AVRO_ARRAY, depth);
-    } else {
-      PrintScalar(value, type);
-    }
-    return absl::OkStatus();
+  absl::StatusOr<std::string_view> Fixed(int64_t size) {
+    if (size < 0) return AvroMismatch("a length is negative");
+    if (size > std::ssize(rest_)) return AvroMismatch("they end too early");
+    const std::string_view bytes = rest_.substr(0, size);
+    rest_.remove_prefix(size);
+    return bytes;
   }
-  std::string Take() { return std::move(json_); }
+
+  absl::StatusOr<int64_t> Long() {
+    uint64_t zigzag = 0;
+    for (int shift = 0;; shift += 7) {
+      if (rest_.empty()) return AvroMismatch("they end too early");
+      const auto byte = static_cast<uint8_t>(rest_.front());
+      rest_.remove_prefix(1);
+      if (shift == 63 && byte > 1) return AvroMismatch("a number has more than 64 bits");
+      zigzag |= uint64_t{byte & 0x7FU} << shift;
+      if (byte < 0x80) return static_cast<int64_t>(zigzag >> 1) ^ -static_cast<int64_t>(zigzag & 1);
+    }
+  }
+
+  absl::StatusOr<std::string_view> Bytes() {
+    SYNOD_ASSIGN_OR_RETURN(const int64_t size, Long());
+    return Fixed(size);
+  }
+
+  absl::StatusOr<int64_t> Index(int64_t count, const char* what) {
+    SYNOD_ASSIGN_OR_RETURN(const int64_t index, Long());
+    if (index < 0 || index >= count) return AvroMismatch(absl::StrCat(what, " ", index));
+    return index;
+  }
+
+  bool empty() const { return rest_.empty(); }
 
  private:
-  static std::string_view BytesOf(const avro_value_t& value) {
-    const void* data = nullptr;
-    size_t size = 0;
-    if (avro_value_get_bytes(&value, &data, &size) != 0) avro_value_get_fixed(&value, &data, &size);
-    return {static_cast<const char*>(data), size};
-  }
+  std::string_view rest_;
+};
 
-  const size_t* ScaleOf(const avro_value_t& value, avro_type_t type) const {
-    if (scales_.empty() || (type != AVRO_RECORD && type != AVRO_FIXED)) return nullptr;
-    avro_schema_t schema = avro_value_get_schema(&value);
-    const char* const space = avro_schema_namespace(schema);
-    const auto found = scales_.find(absl::StrCat(space == nullptr ? "" : space, ".", avro_schema_name(schema)));
-    return found == scales_.end() ? nullptr : &found->second;
-  }
+// Prints one payload.
+class AvroPrinter {
+ public:
+  AvroPrinter(std::string_view payload, JsonStyle style) : payload_(payload), input_(payload), style_(style) {}
 
-  absl::Status PrintChildren(const avro_value_t& value, bool named, int depth) {
-    size_t size = 0;
-    avro_value_get_size(&value, &size);
-    json_ += named ? '{' : '[';
-    for (size_t i = 0; i < size; ++i) {
-      avro_value_t child{};
-      const char* name = "";
-      avro_value_get_by_index(&value, i, &child, named ? &name : nullptr);
-      if (i > 0) json_ += ',';
-      if (named) {
-        PrintString(name);
-        json_ += ':';
-      }
-      SYNOD_RETURN_IF_ERROR(Print(child, depth + 1));
+  absl::StatusOr<std::string> ToJson(const AvroType& type) {
+    if (type.kind == AvroType::kBytes) {
+      // Confluent's serializers write a value of this schema without its length.
+      SYNOD_RETURN_IF_ERROR(PrintBytes(type, payload_));
+    } else {
+      SYNOD_RETURN_IF_ERROR(Print(type, 0));
+      if (!input_.empty()) return AvroMismatch("some are left over");
     }
-    json_ += named ? '}' : ']';
+    SYNOD_RETURN_IF_ERROR(json_.Check(0));
+    return json_.Take();
+  }
+
+ private:
+  absl::Status Print(const AvroType& type, int depth) {
+    SYNOD_RETURN_IF_ERROR(json_.Check(depth));
+    switch (type.kind) {
+      case AvroType::kNull:
+        json_.Token("null");
+        break;
+      case AvroType::kBoolean: {
+        SYNOD_ASSIGN_OR_RETURN(const std::string_view byte, input_.Fixed(1));
+        if (LittleEndianNumber(byte) > 1) return AvroMismatch("a boolean is neither 0 nor 1");
+        json_.Token(byte[0] == 1 ? "true" : "false");
+        break;
+      }
+      case AvroType::kInteger: {
+        SYNOD_ASSIGN_OR_RETURN(const int64_t number, input_.Long());
+        const auto time = style_ == JsonStyle::kForPeople ? AvroTimeText(type, number) : std::nullopt;
+        time.has_value() ? json_.String(*time) : json_.Token(absl::StrCat(number));
+        break;
+      }
+      case AvroType::kFloat:
+        return PrintReal<float, uint32_t>();
+      case AvroType::kDouble:
+        return PrintReal<double, uint64_t>();
+      case AvroType::kString:
+      case AvroType::kBytes:
+      case AvroType::kFixed: {
+        SYNOD_ASSIGN_OR_RETURN(const std::string_view bytes,
+                               type.kind == AvroType::kFixed ? input_.Fixed(type.size) : input_.Bytes());
+        return PrintBytes(type, bytes);
+      }
+      case AvroType::kEnum: {
+        SYNOD_ASSIGN_OR_RETURN(const int64_t symbol, input_.Index(std::ssize(type.names), "an enum has no symbol"));
+        json_.String(type.names[symbol]);
+        break;
+      }
+      case AvroType::kUnion: {
+        SYNOD_ASSIGN_OR_RETURN(const int64_t branch, input_.Index(std::ssize(type.children), "a union has no branch"));
+        return Print(*type.children[branch], depth);
+      }
+      case AvroType::kRecord:
+        json_.Token("{");
+        for (size_t i = 0; i < type.names.size(); ++i) {
+          json_.Name(type.names[i]);
+          SYNOD_RETURN_IF_ERROR(Print(*type.children[i], depth + 1));
+        }
+        json_.Close('}');
+        break;
+      case AvroType::kArray:
+      case AvroType::kMap:
+        return PrintBlocks(*type.children.front(), type.kind == AvroType::kMap, depth);
+    }
     return absl::OkStatus();
   }
 
-  void PrintScalar(const avro_value_t& value, avro_type_t type) {
-    int32_t small = 0;
-    if (type == AVRO_NULL) {
-      json_ += "null";
-    } else if (avro_value_get_boolean(&value, &small) == 0) {
-      json_ += small != 0 ? "true" : "false";
-    } else if (avro_value_get_int(&value, &small) == 0) {
-      absl::StrAppend(&json_, small);
-    } else if (int64_t large = 0; avro_value_get_long(&value, &large) == 0) {
-      absl::StrAppend(&json_, large);
-    } else if (float single = 0; avro_value_get_float(&value, &single) == 0) {
-      PrintReal(single);
-    } else if (double real = 0; avro_value_get_double(&value, &real) == 0) {
-      PrintReal(real);
-    } else if (avro_value_get_enum(&value, &small) == 0) {
-      avro_schema_t schema = avro_value_get_schema(&value);
-      const bool listed = small >= 0 && small < avro_schema_enum_number_of_symbols(schema);
-      listed ? PrintString(avro_schema_enum_get(schema, small)) : absl::StrAppend(&json_, small);
-    } else if (type == AVRO_STRING) {
-      const char* text = nullptr;
-      size_t size = 0;  // with the terminator
-      avro_value_get_string(&value, &text, &size);
-      PrintString({text, size - 1});
-    } else {
-      PrintString(absl::Base64Escape(Sv(BytesOf(value))));
+  // Each block begins with its count, and the last is empty. A negative count is followed by the block's size.
+  absl::Status PrintBlocks(const AvroType& item, bool is_map, int depth) {
+    json_.Token(is_map ? "{" : "[");
+    while (true) {
+      SYNOD_ASSIGN_OR_RETURN(int64_t count, input_.Long());
+      if (count == 0) break;
+      if (count < 0) SYNOD_RETURN_IF_ERROR(input_.Long().status());
+      for (; count != 0; count += count < 0 ? 1 : -1) {
+        if (is_map) {
+          SYNOD_ASSIGN_OR_RETURN(const std::string_view key, input_.Bytes());
+          json_.Name(key);
+        }
+        SYNOD_RETURN_IF_ERROR(Print(item, depth + 1));
+      }
     }
+    json_.Close(is_map ? '}' : ']');
+    return absl::OkStatus();
   }
 
-  template <typename Real>
-  void PrintReal(Real number) {
-    if (!std::isfinite(number)) return PrintString(std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity");
+  template <typename Real, typename Bits>
+  absl::Status PrintReal() {
+    SYNOD_ASSIGN_OR_RETURN(const std::string_view bytes, input_.Fixed(sizeof(Real)));
+    const auto number = std::bit_cast<Real>(static_cast<Bits>(LittleEndianNumber(bytes)));
     std::array<char, 32> text{};
-    json_.append(text.begin(), std::to_chars(text.begin(), text.end(), number).ptr);
+    json_.Real(number, {text.data(), std::to_chars(text.begin(), text.end(), number).ptr});
+    return absl::OkStatus();
   }
 
-  void PrintString(std::string_view text) {
-    json_ += SchemaJson(text).dump(-1, ' ', false, SchemaJson::error_handler_t::replace);
+  absl::Status PrintBytes(const AvroType& type, std::string_view bytes) {
+    if (type.kind == AvroType::kString) {
+      json_.String(bytes);
+    } else if (type.logical == AvroType::kDecimal) {
+      if (!json_.Decimal(bytes, type.scale)) return absl::InvalidArgumentError("a decimal has more than 1,000 digits");
+    } else if (style_ != JsonStyle::kForPeople || !PrintForPeople(type, bytes)) {
+      json_.Base64(bytes);
+    }
+    return absl::OkStatus();
   }
 
-  const DecimalScales& scales_;
-  std::string json_;
+  // False, with nothing written: the bytes have no readable form.
+  bool PrintForPeople(const AvroType& type, std::string_view bytes) {
+    if (type.logical == AvroType::kUuid) {
+      std::string uuid = absl::BytesToHexString(Sv(bytes));
+      for (const size_t at : {8, 13, 18, 23}) uuid.insert(at, "-");
+      json_.String(uuid);
+      return true;
+    }
+    if (type.logical == AvroType::kDuration) {
+      const auto part = [bytes](size_t index) { return LittleEndianNumber(bytes.substr(index * 4, 4)); };
+      json_.String(absl::StrFormat("P%dM%dDT%d.%03dS", part(0), part(1), part(2) / 1000, part(2) % 1000));
+      return true;
+    }
+    if (type.logical != AvroType::kBigDecimal) return false;
+    AvroInput parts(bytes);
+    const absl::StatusOr<std::string_view> unscaled = parts.Bytes();
+    const absl::StatusOr<int64_t> scale = parts.Long();
+    return unscaled.ok() && scale.ok() && parts.empty() && json_.Decimal(*unscaled, *scale);
+  }
+
+  const std::string_view payload_;
+  AvroInput input_;
+  const JsonStyle style_;
+  JsonWriter json_;
 };
-
-absl::Status AvroError(const char* what) { return absl::InvalidArgumentError(absl::StrCat(what, avro_strerror())); }
-
-absl::StatusOr<std::string> AvroToJson(avro_value_iface_t* wrapper, size_t references, const DecimalScales& scales,
-                                       std::string_view payload) {
-  const std::string bytes = std::string(references, '\0').append(payload);
-  const std::unique_ptr<avro_reader_t_, decltype(&avro_reader_free)> reader(
-      avro_reader_memory(bytes.data(), std::ssize(bytes)), &avro_reader_free);
-  avro_value_t value{};
-  if (avro_generic_value_new(wrapper, &value) != 0) return AvroError("");
-  const std::unique_ptr<avro_value_t, decltype(&avro_value_decref)> owner(&value, &avro_value_decref);
-  if (avro_value_read(reader.get(), &value) != 0) return AvroError("the bytes do not match the schema: ");
-  if (avro_skip(reader.get(), 1) == 0)
-    return absl::InvalidArgumentError("the bytes do not match the schema: some are left over");
-  avro_value_t field{};
-  avro_value_get_by_index(&value, references, &field, nullptr);
-  AvroPrinter printer(scales);
-  SYNOD_RETURN_IF_ERROR(printer.Print(field, 0));
-  return printer.Take();
-}
 
 }  // namespace
 
-// The library resolves names only within one schema. So this parses a record that has an array of each referenced type,
-// which is always empty, and then the schema itself.
-absl::StatusOr<ToJson> CompileAvro(const std::vector<SchemaText>& texts) {
-  DecimalScales scales;
-  SchemaJson fields = SchemaJson::array();
+absl::StatusOr<ToJson> CompileAvro(const std::vector<SchemaText>& texts, JsonStyle style) {
+  const auto schema = std::make_shared<AvroSchema>();
+  const AvroType* type = nullptr;
   for (const SchemaText& source : texts) {
-    SchemaJson type = SchemaJson::parse(source.text, nullptr, /*allow_exceptions=*/false);
-    if (type.is_discarded()) return absl::InvalidArgumentError("the Avro schema is not JSON");
-    NameDecimals(&type, "", &scales);
-    if (&source != &texts.back()) type = {{"type", "array"}, {"items", std::move(type)}};
-    fields.push_back({{"name", absl::StrCat("field", fields.size())}, {"type", std::move(type)}});
+    SYNOD_ASSIGN_OR_RETURN(type, schema->Add(source.text));
   }
-  const std::string text = SchemaJson{{"type", "record"}, {"name", "SynodWrapper"}, {"fields", fields}}.dump();
-  avro_schema_t schema = nullptr;
-  if (avro_schema_from_json_length(text.data(), text.size(), &schema) != 0)
-    return AvroError("the Avro schema cannot be parsed: ");
-  avro_value_iface_t* const generic = avro_generic_class_from_schema(schema);
-  avro_schema_decref(schema);
-  if (generic == nullptr) return AvroError("the Avro schema cannot be used: ");
-  const std::shared_ptr<avro_value_iface_t> wrapper(generic, [](auto* iface) { avro_value_iface_decref(iface); });
-  return [wrapper, scales, references = texts.size() - 1](std::string_view payload) {
-    return AvroToJson(wrapper.get(), references, scales, payload);
-  };
+  return [schema, type, style](std::string_view payload) { return AvroPrinter(payload, style).ToJson(*type); };
 }
 
 }  // namespace synod::schemas

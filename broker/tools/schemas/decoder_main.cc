@@ -51,10 +51,11 @@ void Confine() {
 }
 
 absl::StatusOr<std::string> Answer(const Fields& request, std::map<std::string, absl::StatusOr<ToJson>>* compiled) {
-  if (request.size() > 2) {
+  if (request.size() > 5) {
     Schema schema{request[2], {}};
-    for (size_t i = 3; i + 1 < request.size(); i += 2) schema.texts.push_back({request[i], request[i + 1]});
-    (*compiled)[request[0]] = CompileSchema(schema);
+    for (size_t i = 4; i + 1 < request.size(); i += 2) schema.texts.push_back({request[i], request[i + 1]});
+    (*compiled)[request[0]] =
+        CompileSchema(schema, request[3] == kForPeopleField ? JsonStyle::kForPeople : JsonStyle::kForScripts);
   }
   const absl::StatusOr<ToJson>& to_json = (*compiled)[request[0]];
   SYNOD_RETURN_IF_ERROR(to_json.status());

@@ -115,7 +115,7 @@ absl::StatusOr<std::string> DecoderProcess::ToJson(const Framed& framed, const S
   if (!socket_.has_value()) SYNOD_RETURN_IF_ERROR(Start());
   Fields fields = {framed.schema_id, framed.payload};
   if (sent_schemas_.insert(framed.schema_id).second) {
-    fields.push_back(schema.type);
+    fields.insert(fields.end(), {schema.type, style_ == JsonStyle::kForPeople ? kForPeopleField : ""});
     for (const auto& [name, text] : schema.texts) {
       fields.insert(fields.end(), {name, text});
       sent_bytes_ += text.size();
@@ -128,7 +128,11 @@ absl::StatusOr<std::string> DecoderProcess::ToJson(const Framed& framed, const S
     return absl::ResourceExhaustedError(slow ? "decoding it takes more than a second"
                                              : "the decoder ran out of memory or crashed on these bytes");
   }
-  if (!fields[1].empty()) return absl::InvalidArgumentError(fields[1].substr(0, 500));
+  if (!fields[1].empty()) {
+    return absl::InvalidArgumentError(
+        AsUtf8(fields[1].substr(0, 500)) +
+        (schema.has_encoding_rules ? "; the schema's encoding rules may have encrypted it" : ""));
+  }
   if (!IsUtf8(fields[0])) return absl::InvalidArgumentError("a string in it is not UTF-8");
   return std::move(fields[0]);
 }

@@ -20,7 +20,7 @@ namespace synod::schemas {
 // One thread at a time. The child starts on first use, and again after it has ended.
 class DecoderProcess {
  public:
-  DecoderProcess() = default;
+  explicit DecoderProcess(JsonStyle style) : style_(style) {}
   DecoderProcess(const DecoderProcess&) = delete;
   ~DecoderProcess() { Stop(); }
 
@@ -32,14 +32,16 @@ class DecoderProcess {
   // Returns the child's wait status.
   int Stop();
 
+  const JsonStyle style_;
   pid_t pid_ = 0;
   std::optional<client::Descriptor> socket_;
   std::set<std::string> sent_schemas_;
   size_t sent_bytes_ = 0;
 };
 
-// The protocol. A request has the schema's ID and the payload; the first for a schema also its type, and the name and
-// text of each part. A response has the JSON and the error, one of which is empty.
+// The protocol. A request has the schema's ID and the payload; the first for a schema also its type, the style, and the
+// name and text of each part. A response has the JSON and the error, one of which is empty.
+inline constexpr char kForPeopleField[] = "people";
 using Fields = std::vector<std::string>;
 bool SendFields(int socket, absl::Duration timeout, const Fields& fields);
 bool ReceiveFields(int socket, absl::Duration timeout, Fields* fields);

@@ -12,7 +12,7 @@ absl::StatusOr<std::string> CompactJson(std::string_view payload) {
   if (payload.starts_with(kUtf8ByteOrderMark)) payload.remove_prefix(kUtf8ByteOrderMark.size());
   // The library takes a zero byte for the end of the text.
   if (payload.find('\0') != std::string_view::npos || !nlohmann::json::accept(payload))
-    return absl::InvalidArgumentError("the bytes are not JSON");
+    return absl::InvalidArgumentError("the bytes are not JSON, or have a number above 1e308 or an unpaired surrogate");
   std::string json;
   bool in_string = false, escaped = false;
   int depth = 0;
@@ -44,9 +44,9 @@ std::string WithPlainCharacters(std::string_view json) {
   return plain += json;
 }
 
-absl::StatusOr<ToJson> CompileSchema(const Schema& schema) {
-  if (schema.type == "AVRO") return CompileAvro(schema.texts);
-  if (schema.type == "PROTOBUF") return CompileProtobuf(schema.texts);
+absl::StatusOr<ToJson> CompileSchema(const Schema& schema, JsonStyle style) {
+  if (schema.type == "AVRO") return CompileAvro(schema.texts, style);
+  if (schema.type == "PROTOBUF") return CompileProtobuf(schema.texts, style);
   if (schema.type == "JSON") return ToJson(&CompactJson);
   return absl::InvalidArgumentError("the schema's type is not AVRO, PROTOBUF or JSON");
 }

@@ -1,18 +1,16 @@
-// Protobuf in its standard JSON mapping, with the field names of the .proto file and with default values.
-#include <google/protobuf/compiler/parser.h>
+// Finds the message type that a Protobuf payload names.
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
-#include <google/protobuf/util/json_util.h>
 
 #include <memory>
-#include <utility>
+#include <optional>
+#include <vector>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/tools/schemas/formats.h"
+#include "broker/tools/schemas/protobuf_files.h"
+#include "broker/tools/schemas/protobuf_json.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::schemas {
@@ -20,125 +18,74 @@ namespace {
 
 namespace pb = google::protobuf;
 
-// Registries know the files of google/ and confluent/ without a reference. The library has those of google/protobuf/,
-// and these are the other common ones.
-constexpr std::pair<std::string_view, const char*> kImpliedFiles[] = {
-    {"confluent/type/decimal.proto",
-     "package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }"},
-    {"google/type/date.proto", "package google.type; message Date { int32 year = 1; int32 month = 2; int32 day = 3; }"},
-    {"google/type/decimal.proto", "package google.type; message Decimal { string value = 1; }"},
-    {"google/type/latlng.proto", "package google.type; message LatLng { double latitude = 1; double longitude = 2; }"},
-    {"google/type/money.proto",
-     "package google.type; message Money { string currency_code = 1; int64 units = 2; int32 nanos = 3; }"},
-    {"google/type/timeofday.proto",
-     "package google.type; message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; "
-     "}"},
-};
-
-class FirstError final : public pb::io::ErrorCollector, public pb::DescriptorPool::ErrorCollector {
- public:
-  void AddError(int line, int /*column*/, const std::string& message) override {
-    if (text_.empty()) text_ = absl::StrCat("line ", line + 1, ": ", message);
+// Removes a count and that many indexes, as zigzag varints. A count of 0 stands for the first type.
+std::optional<std::vector<int>> TakeMessageIndexes(std::string_view* payload) {
+  pb::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(payload->data()), static_cast<int>(payload->size()));
+  uint32_t count = 0;
+  if (!input.ReadVarint32(&count) || count % 2 != 0) return std::nullopt;
+  std::vector<int> indexes;
+  for (uint32_t level = 0; level < count / 2; ++level) {
+    uint32_t zigzag = 0;
+    if (!input.ReadVarint32(&zigzag) || zigzag % 2 != 0) return std::nullopt;
+    indexes.push_back(static_cast<int>(zigzag / 2));
   }
-  void AddError(const std::string& /*file*/, const std::string& element, const pb::Message* /*descriptor*/,
-                ErrorLocation /*location*/, const std::string& message) override {
-    if (text_.empty()) text_ = absl::StrCat(element, ": ", message);
-  }
-  absl::Status status() const { return absl::InvalidArgumentError("the Protobuf schema cannot be parsed: " + text_); }
-
- private:
-  std::string text_;
-};
+  if (indexes.empty()) indexes.push_back(0);
+  payload->remove_prefix(input.CurrentPosition());
+  return indexes;
+}
 
 class ProtobufSchema {
  public:
-  // Custom options need no definition then.
-  ProtobufSchema() { pool_.AllowUnknownDependencies(); }
-
-  // The text is a .proto file, or its descriptor in base64.
   absl::Status Add(const SchemaText& source) {
-    pb::FileDescriptorProto file;
-    std::string binary;
-    if (source.text.find_first_of(";{") != std::string::npos || !absl::Base64Unescape(source.text, &binary) ||
-        !file.ParseFromString(binary)) {
-      pb::io::ArrayInputStream input(source.text.data(), static_cast<int>(source.text.size()));
-      FirstError error;
-      pb::io::Tokenizer tokenizer(&input, &error);
-      pb::compiler::Parser parser;
-      parser.RecordErrorsTo(&error);
-      file.Clear();
-      if (!parser.Parse(&tokenizer, &file)) return error.status();
-    }
-    file.set_name(source.name);
-    return Build(file);
+    SYNOD_ASSIGN_OR_RETURN(last_, files_.Add(source));
+    return absl::OkStatus();
   }
 
-  // The payload begins with the position of its message type in the last file.
-  absl::StatusOr<std::string> ToJson(std::string_view payload) {
-    pb::io::CodedInputStream input(reinterpret_cast<const uint8_t*>(payload.data()), static_cast<int>(payload.size()));
-    const pb::Descriptor* const type = ReadMessageType(&input);
-    if (type == nullptr) return absl::InvalidArgumentError("the bytes name a message type that the schema lacks");
-    const std::unique_ptr<pb::Message> message(factory_.GetPrototype(type)->New());
-    input.SetRecursionLimit(kMaxNesting);
-    if (!message->ParseFromCodedStream(&input) || !input.ConsumedEntireMessage())
-      return absl::InvalidArgumentError("the bytes are not a message " + type->full_name() +
-                                        ", or are nested too deeply");
-    // The JSON would silently lack them.
-    if (!message->GetReflection()->GetUnknownFields(*message).empty())
-      return absl::InvalidArgumentError("the bytes have fields that the message " + type->full_name() + " lacks");
-    pb::util::JsonPrintOptions options;
-    options.always_print_primitive_fields = options.preserve_proto_field_names = true;
-    std::string json;
-    const auto status = pb::util::MessageToJsonString(*message, &json, options);
-    if (!status.ok()) return absl::InvalidArgumentError("the message has no JSON form: " + status.ToString());
-    return json;
+  // The payload begins with the position of its message type in the last file. Java's serializer counts the messages in
+  // the file's text, and Python's also the entry type of each `map<>` field. Where that differs, the bytes must decide.
+  absl::StatusOr<std::string> ToJson(std::string_view payload, JsonStyle style) {
+    const std::optional<std::vector<int>> indexes = TakeMessageIndexes(&payload);
+    const pb::Descriptor* const java = indexes.has_value() ? TypeAt(*indexes, /*count_implied=*/false) : nullptr;
+    const pb::Descriptor* const python = indexes.has_value() ? TypeAt(*indexes, /*count_implied=*/true) : nullptr;
+    if (java == nullptr && python == nullptr)
+      return absl::InvalidArgumentError("the bytes name a message type that the schema lacks");
+    absl::StatusOr<std::string> first = ProtobufToJson(java != nullptr ? *java : *python, payload, style, &factory_);
+    if (java == nullptr || python == nullptr || java == python) return first;
+    absl::StatusOr<std::string> second = ProtobufToJson(*python, payload, style, &factory_);
+    if (!second.ok()) return first;
+    if (!first.ok() || *first == *second) return second;
+    return absl::InvalidArgumentError(
+        absl::StrCat("the bytes may be a message ", java->full_name(), " or ", python->full_name(),
+                     ", because serializers number the messages after a map differently"));
   }
 
  private:
-  absl::Status Build(const pb::FileDescriptorProto& file) {
-    for (const std::string& name : file.dependency()) {
-      if (pool_.FindFileByName(name) != nullptr) continue;
-      const pb::FileDescriptor* const standard = pb::DescriptorPool::generated_pool()->FindFileByName(name);
-      if (standard != nullptr && name.starts_with("google/protobuf/")) {
-        pb::FileDescriptorProto copy;
-        standard->CopyTo(&copy);
-        SYNOD_RETURN_IF_ERROR(Build(copy));
+  // Null if there is none.
+  const pb::Descriptor* TypeAt(const std::vector<int>& indexes, bool count_implied) const {
+    if (indexes[0] >= last_->message_type_count()) return nullptr;
+    const pb::Descriptor* type = last_->message_type(indexes[0]);
+    for (size_t level = 1; level < indexes.size(); ++level) {
+      std::vector<const pb::Descriptor*> nested;
+      for (int i = 0; i < type->nested_type_count(); ++i) {
+        if (count_implied || !files_.IsImplied(*type->nested_type(i))) nested.push_back(type->nested_type(i));
       }
-      for (const auto& [path, text] : kImpliedFiles) {
-        if (name == path) SYNOD_RETURN_IF_ERROR(Add({name, absl::StrCat("syntax = \"proto3\"; ", text)}));
-      }
+      if (indexes[level] >= std::ssize(nested)) return nullptr;
+      type = nested[indexes[level]];
     }
-    FirstError error;
-    last_ = pool_.BuildFileCollectingErrors(file, &error);
-    return last_ == nullptr ? error.status() : absl::OkStatus();
+    return files_.IsImplied(*type) ? nullptr : type;
   }
 
-  // A count and that many indexes, as zigzag varints. A count of 0 stands for the first type.
-  const pb::Descriptor* ReadMessageType(pb::io::CodedInputStream* input) const {
-    uint32_t count = 0;
-    if (!input->ReadVarint32(&count) || count % 2 != 0 || last_->message_type_count() == 0) return nullptr;
-    const pb::Descriptor* type = last_->message_type(0);
-    for (uint32_t level = 0; level < count / 2; ++level) {
-      uint32_t zigzag = 0;
-      if (!input->ReadVarint32(&zigzag) || zigzag % 2 != 0) return nullptr;
-      const auto index = static_cast<int>(zigzag / 2);
-      if (index >= (level == 0 ? last_->message_type_count() : type->nested_type_count())) return nullptr;
-      type = level == 0 ? last_->message_type(index) : type->nested_type(index);
-    }
-    return type;
-  }
-
-  pb::DescriptorPool pool_;
+  ProtobufFiles files_;
   pb::DynamicMessageFactory factory_;
   const pb::FileDescriptor* last_ = nullptr;
 };
 
 }  // namespace
 
-absl::StatusOr<ToJson> CompileProtobuf(const std::vector<SchemaText>& texts) {
+absl::StatusOr<ToJson> CompileProtobuf(const std::vector<SchemaText>& texts, JsonStyle style) {
   const auto schema = std::make_shared<ProtobufSchema>();
   for (const SchemaText& source : texts) SYNOD_RETURN_IF_ERROR(schema->Add(source));
-  return [schema](std::string_view payload) { return schema->ToJson(payload); };
+  return [schema, style](std::string_view payload) { return schema->ToJson(payload, style); };
 }
 
 }  // namespace synod::schemas

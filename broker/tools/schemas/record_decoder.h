@@ -15,7 +15,8 @@ namespace synod::schemas {
 // Thread-safe; calls take turns. It has no connection and no process before the first one.
 class RecordDecoder {
  public:
-  explicit RecordDecoder(RegistryConfig config) : registry_(std::move(config)) {}
+  explicit RecordDecoder(RegistryConfig config, JsonStyle style = JsonStyle::kForScripts)
+      : registry_(std::move(config)), process_(style) {}
 
   // Blocks for up to kRegistryTimeout and a second of processor time. An error says why, for people.
   absl::StatusOr<std::string> ToJson(const Framed& framed) {

@@ -101,6 +101,8 @@ absl::Status Registry::Load(const std::string& path, const std::string& name, st
   if (text.empty())
     return absl::UnavailableError(config_.urls.front() + " does not answer like a schema registry; check the URL");
   if (name.empty()) schema->type = json.contains("schemaType") ? StringMember(json, "schemaType") : "AVRO";
+  if (name.empty() && json.contains("ruleSet") && json.at("ruleSet").contains("encodingRules"))
+    schema->has_encoding_rules = !json.at("ruleSet").at("encodingRules").empty();
   // JSON is readable without its schema.
   if (schema->type != "JSON" && json.contains("references")) {
     for (const nlohmann::json& reference : json.at("references")) {
