@@ -66,7 +66,8 @@ TEST(AvroJson, DefaultsAndTheSpellingOfNamesDoNotMatter) {
 TEST(AvroJson, NamesAreResolvedInTheirNamespace) {
   const std::string fields = R"({"name":"a","type":{"type":"fixed","name":"T","namespace":"","size":1}},
       {"name":"b","type":{"type":"error","name":"x.E","fields":[{"name":"outer","type":"T"},
-         {"name":"own","type":{"type":"enum","name":"T","namespace":null,"symbols":["S"]}},{"name":"inner","type":"T"}]}},
+         {"name":"own","type":{"type":"enum","name":"T","namespace":null,"symbols":["S"]}},
+         {"name":"inner","type":"T"}]}},
       {"name":"c","type":"x.T"})";
   EXPECT_EQ(Avro(RecordOf(fields), "ab\0\0\0"s), R"({"a":"YQ==","b":{"outer":"Yg==","own":"S","inner":"S"},"c":"S"})");
   EXPECT_EQ(Avro("\"x.T\"", ""), "the Avro schema cannot be parsed: it does not define the type x.T");
@@ -172,7 +173,8 @@ TEST(ProtobufJson, FieldsKeepTheOrderOfTheLibrarysPrinter) {
 
 TEST(ProtobufJson, Proto2LosesNothing) {
   const std::string schema = R"(syntax = "proto2"; package p;
-      message M { required int32 id = 1; optional group G = 2 { optional string s = 3; } optional E e = 4; extensions 10 to 20; }
+      message M { required int32 id = 1; optional group G = 2 { optional string s = 3; }
+                  optional E e = 4; extensions 10 to 20; }
       enum E { A = 1; } extend M { repeated int64 more = 10; })";
   EXPECT_EQ(Proto(schema, Number(1, 7) + "\x13" + Nested(3, "x") + "\x14" + Number(10, 5)),
             R"({"id":7,"g":{"s":"x"},"e":"A","[p.more]":["5"]})");
