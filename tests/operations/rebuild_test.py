@@ -55,7 +55,6 @@ class Site(Cluster):
         """Adds the user alice, who may use the topic payments, and the backup's key. Returns the administrator's file for librdkafka."""
         self.fleet.secure()
         self._port, etc = 9093, self.fleet[1].etc
-        (etc / "admin.options").write_text(runbook.COPIED_OPTIONS)
         self.fleet[1].run("openssl rand -hex 32 | install -o synod -m 600 /dev/stdin /etc/synod/backup.key")
         login, = re.findall(r"```properties\n(.*?)```", (ROOT / "docs/cli.md").read_text(encoding="utf-8"), re.S)
         (etc / "alice").write_text(login.replace("...", "s3cret"))
@@ -282,7 +281,6 @@ def a_bucket_is_listed_in_pages_pruned_and_verified(scratch):
 
 if __name__ == "__main__":
     runbook.BLOCKS.update(runbook.read_page("topic_backup.md"))
-    runbook.PREAMBLE += runbook.COPIED_FUNCTIONS
     runbook.set_up()
     sys.exit(main("rebuild", [a_secured_cluster_is_rebuilt_from_an_encrypted_bucket_after_a_rehearsal,
                               a_bucket_is_listed_in_pages_pruned_and_verified]))
