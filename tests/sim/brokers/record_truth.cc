@@ -100,6 +100,12 @@ void RecordTruth::JudgeLog(const TopicPartition& partition, const RecordLog& log
 
 void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_t>>& offsets, int64_t start) {
   const Stream& stream = streams_[index];
+  // The log may start among the first copies of records that were sent again. Then earlier ones follow its first.
+  size_t first = 0;
+  if (start > 0 && stream.promise != Promise::kExactlyOnce) {
+    const auto position = [](const std::vector<int64_t>& copies) { return copies.empty() ? INT64_MAX : copies[0]; };
+    first = static_cast<size_t>(std::ranges::min_element(offsets, {}, position) - offsets.begin());
+  }
   int64_t last = -1;
   for (size_t n = 0; n < offsets.size(); ++n) {
     const Record& record = stream.records[n];
@@ -115,6 +121,7 @@ void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_
     const bool told_right = std::count(offsets[n].begin(), offsets[n].end(), record.offset) > 0;
     if (record.acknowledged && record.offset >= 0 && stream.promise != Promise::kMayBeLost && !told_right)
       return Violated(absl::StrCat(what, " was acknowledged at ", record.offset, " and stands at ", offsets[n][0]));
+    if (n < first) continue;
     if (offsets[n][0] < last) return Violated(absl::StrCat(what, " stands before its predecessor"));
     last = offsets[n][0];
   }
