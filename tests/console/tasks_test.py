@@ -92,7 +92,7 @@ def settings_have_units_and_names_are_checked(state):
     has(state.synod("topic", "alter", "units", "-c", "retention.ms=2592000").stderr, "is 43m12s")
     has(state.synod("topic", "alter", "units", "-c", "retention.ms=7").stderr, "for days, write 7d")
     has(state.synod("user", "quota", "alcie", "--produce", 5).stderr, "5 B/s\nsynod: alcie is not a SCRAM user")
-    for wrong in "retention.ms=1M", "retention.ms=500us", "retention.bytes=1GB", "retention.bytes=7d":
+    for wrong in "retention.ms=1M", "retention.ms=500us", "retention.bytes=1Gbit", "retention.bytes=7d":
         has(state.synod("topic", "alter", "units", "-c", wrong, code=2).stderr, wrong)
     has(state.synod("topic", "alter", "units", "--remove-config", "retention.sm", code=1).stderr, "no such config")
     state.synod("topic", "alter", "units", "--remove-config", "segment.ms")

@@ -23,7 +23,7 @@ absl::StatusOr<LogPosition> ParseLogPosition(const std::string& text, std::optio
       "2026-12-19T08:30:00, @1797669000000 or -1h";
   if (text == "stored") advice = "is not needed: --group GROUP resumes at the group's committed offsets";
   if (text.starts_with("e@") || text.starts_with(':') || text.ends_with(":end"))
-    advice = "names where to stop; give only the start, and stop with --until-end or --count N";
+    advice = "names where to stop; give only the start, and stop with --until TIME, --until-end or --count N";
   return absl::InvalidArgumentError(absl::StrCat("\"", text, "\" ", advice));
 }
 
