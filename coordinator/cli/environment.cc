@@ -4,6 +4,7 @@
 #include <ostream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"
@@ -16,6 +17,18 @@
 #include "coordinator/client/server_list.h"
 
 namespace synod::cli {
+namespace {
+
+// False after a message.
+bool HasServers(Environment& env) {
+  if (!env.settings.servers.empty() || env.profile.name.empty()) return true;
+  env.UsageError(absl::StrCat("the profile ", env.profile.name,
+                              " has no servers, and this command needs the ensemble; ",
+                              "add them with `synod profile set ", env.profile.name, " --servers HOST:PORT`"));
+  return false;
+}
+
+}  // namespace
 
 std::unique_ptr<client::BlockingClient> Environment::Make(client::ClientOptions options, bool session) {
   options.servers = settings.servers;
@@ -56,7 +69,7 @@ bool Environment::AskForPassword(std::string* digest) {
 }
 
 bool Environment::FillCredentials(std::vector<client::Credential>* out) {
-  if (!LoadTls()) return false;
+  if (!HasServers(*this) || !LoadTls()) return false;
   *out = credentials_;
   for (const std::string& text : settings.auth) {
     auto credential = ParseCredential(text);
@@ -138,6 +151,7 @@ client::BlockingClient* Environment::Session() {
 }
 
 std::vector<std::string> Environment::Addresses() {
+  if (!HasServers(*this)) return {};
   auto list = client::ServerList::Parse(settings.servers);
   // In a list each name is taken for one server, which may have several addresses.
   if (list.ok()) return list->addresses.size() == 1 ? client::ServersBehind(list->addresses[0]) : list->addresses;

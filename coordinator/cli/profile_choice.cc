@@ -101,13 +101,20 @@ absl::Status ChooseProfile(Environment& env) {
       given.contains("servers") || given.contains("brokers") ||
       (given.contains("command-config") && !env.global_flags.contains("command-config") &&
        MayHaveBootstrapServers(env.settings.command_config));
-  if (env.global_flags.contains("profile") && variables_name_cluster) {
+  if (variables_name_cluster) {
+    if (!env.global_flags.contains("profile")) {
+      return absl::InvalidArgumentError(absl::StrCat("SYNOD_PROFILE names the profile ", profile->name,
+                                                     ", but SYNOD_SERVERS, SYNOD_BROKERS or SYNOD_COMMAND_CONFIG names "
+                                                     "a cluster too; unset one, or use --profile"));
+    }
     for (const std::string& flag : env.global_flags) given.erase(flag);
     ResetOptions(given, &env.settings);
     given.clear();
   }
   given.insert(env.global_flags.begin(), env.global_flags.end());
   ApplyProfileOptions(OptionsNotGiven(profile->options, given), &env.settings);
+  // The default ones would be another cluster than the profile's brokers.
+  if (!env.settings.servers_given) env.settings.servers.clear();
   env.profile = {.name = profile->name,
                  .named = named,
                  .one_of_several = store.List().size() > 1,

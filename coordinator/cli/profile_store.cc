@@ -128,7 +128,14 @@ absl::StatusOr<Profile> ProfileStore::Find(const std::string& name) const {
 
 absl::StatusOr<std::optional<std::string>> ProfileStore::Selection(bool system) const {
   const std::string path = directory(system) + kSelectionFile;
-  if (directory(system).empty() || !HasDirectoryEntry(path)) return std::optional<std::string>();
+  if (directory(system).empty()) return std::optional<std::string>();
+  if (!HasDirectoryEntry(path)) {
+    // After sudo, HOME may be another user's. Only Synod's own directories must be searchable.
+    const bool denied = errno == EACCES;
+    if (!denied || !(HasDirectoryEntry(directory(system)) ||
+                     (!system && HasDirectoryEntry(storage::DirectoryOf(directory(system))))))
+      return std::optional<std::string>();
+  }
   SYNOD_ASSIGN_OR_RETURN(std::string name, ReadProfileFile(directory(system), path));
   absl::StripAsciiWhitespace(&name);
   return std::optional(std::move(name));

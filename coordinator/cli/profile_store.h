@@ -15,7 +15,7 @@ namespace synod::cli {
 // SYNOD_PROFILE_DIR alone if it is set; otherwise the user's configuration directory and /etc/synod/profiles.
 ProfileDirectories DefaultProfileDirectories();
 
-// A directory that is missing or may not be entered has no profiles. A file is read only if nobody but the caller and
+// A directory that is missing has no profiles. A file is read only if nobody but the caller and
 // root can change it, because it decides where credentials go. Errors name the file and what to do.
 class ProfileStore {
  public:

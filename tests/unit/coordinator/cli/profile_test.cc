@@ -126,6 +126,16 @@ TEST_F(ProfileTest, IsCreatedSelectedChangedListedAndDeleted) {
   EXPECT_THAT(err_, HasSubstr("there is no profile test"));
 }
 
+TEST_F(ProfileTest, OneWithoutServersDoesNotUseTheDefaultEnsemble) {
+  ASSERT_EQ(Cli({"profile", "create", "staging", "--brokers", "staging:9092"}), 0) << err_;
+  for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
+           {"delete", "/a"}, {"get", "/a"}, {"ensemble", "status"}, {"lock", "/a", "--", "true"}, {"watch", "/a"}}) {
+    EXPECT_EQ(Cli(words), 2) << words[0];
+    EXPECT_THAT(err_, HasSubstr("the profile staging has no servers")) << words[0];
+  }
+  EXPECT_EQ(Probe({"--profile", "staging", "--servers", "staging:1"}).servers, "staging:1");
+}
+
 TEST_F(ProfileTest, TheUsersSelectionComesBeforeTheHosts) {
   const mode_t before = umask(077);
   EXPECT_EQ(Cli({"profile", "create", "host", "--system", "--servers", "host:1"}), 0) << err_;
@@ -189,6 +199,9 @@ TEST_F(ProfileTest, TheFlagSetsAsideVariablesThatDescribeAnotherCluster) {
   EXPECT_EQ(prod.servers, "prod:1");
   EXPECT_EQ(prod.brokers, "");
   EXPECT_THAT(prod.auth, IsEmpty());
+  Export("SYNOD_PROFILE", "prod");
+  EXPECT_EQ(Cli({"probe"}), 2);
+  EXPECT_THAT(err_, HasSubstr("names a cluster too"));
 }
 
 TEST_F(ProfileTest, HoldsAbsolutePathsAndNoSecretAndNothingOfTheEnvironment) {
