@@ -174,6 +174,9 @@ def certs_creates_what_servers_and_java_accept(site):
           [("kept", []), ("renewed", ["localhost", "127.0.0.1", "::1"]), ("renewed", [])])
     equal({os.path.basename(name) for name, text in files_of(root).items() if text != before[name]},
           {"cert.pem", "keystore.pem", "keystore.p12"}, "the renewed files")
+    for name in ("ca.key", "store.password"):
+        os.remove(os.path.join(root, name))
+    check("alice" in run("synod", "certs", root).stdout, "a listing needs no secret")
     site.synod(*TIMEOUT, "--client-config", client, "whoami")
     os.remove(os.path.join(root, "ca.pem"))
     fails(1, "ca.pem is missing", *words)

@@ -75,9 +75,10 @@ class CertsCommand {
     if (options_.renew && !storage::PosixFileSystem().Exists(options_.directory + "/ca.pem"))
       return absl::NotFoundError(options_.directory + "/ca.pem is missing, so there is nothing to renew");
     SYNOD_ASSIGN_OR_RETURN(directory_, CertsDirectory::Open(options_.directory));
+    const bool only_list = subjects_.empty() && !options_.renew;
     if (subjects_.empty()) SelectAll();
     for (Subject& subject : subjects_) SYNOD_RETURN_IF_ERROR(Decide(&subject));
-    SYNOD_ASSIGN_OR_RETURN(const bool new_authority, directory_->Prepare(options_.password_file));
+    SYNOD_ASSIGN_OR_RETURN(const bool new_authority, directory_->Prepare(options_.password_file, only_list));
     SYNOD_ASSIGN_OR_RETURN(const auto authority, SummarizeCertificate(directory_->authority_certificate()));
     Report("ca", "ca", new_authority ? "created" : "kept", directory_->root(), authority);
     for (const Subject& subject : subjects_) {

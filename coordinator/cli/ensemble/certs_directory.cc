@@ -74,7 +74,7 @@ absl::StatusOr<std::optional<CertificateSummary>> CertsDirectory::Find(Kind kind
   return std::optional(*std::move(summary));
 }
 
-absl::StatusOr<bool> CertsDirectory::Prepare(const std::string& password_file) {
+absl::StatusOr<bool> CertsDirectory::Prepare(const std::string& password_file, bool only_list) {
   const std::string certificate = root_ + "/ca.pem";
   const std::string key = root_ + "/ca.key";
   const std::string trust_store = root_ + "/truststore.p12";
@@ -84,7 +84,7 @@ absl::StatusOr<bool> CertsDirectory::Prepare(const std::string& password_file) {
     return absl::FailedPreconditionError(
         certificate + " is missing, but the directory has files of a CA; restore it, or use an empty directory");
   }
-  SYNOD_RETURN_IF_ERROR(PreparePassword(password_file));
+  if (!only_list || !files_.Exists(trust_store)) SYNOD_RETURN_IF_ERROR(PreparePassword(password_file));
   if (create) {
     SYNOD_ASSIGN_OR_RETURN(authority_, NewAuthority(kAuthorityDays));
     SYNOD_RETURN_IF_ERROR(Write(key, authority_.key.Reveal(), /*secret=*/true));

@@ -28,8 +28,8 @@ class CertsDirectory {
   absl::StatusOr<std::optional<CertificateSummary>> Find(Kind kind, const std::string& name);
 
   // Reads the authority and the stores' password, or creates them. Returns whether the authority is new.
-  // `password_file` may be empty.
-  absl::StatusOr<bool> Prepare(const std::string& password_file);
+  // `password_file` may be empty. With `only_list`, an existing authority needs no password, and Issue must not follow.
+  absl::StatusOr<bool> Prepare(const std::string& password_file, bool only_list);
   const std::string& authority_certificate() const { return authority_.certificate; }
   // Writes all files of a host or user. An existing key is kept, so that a server that reloads never sees a key and a
   // certificate that do not match. REQUIRES: Prepare succeeded.
