@@ -3,7 +3,9 @@ type Known = number | null | undefined;
 
 const UNKNOWN = "–";
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
-const brief = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
+// Sizes and durations have no separators, so that `synod` can read them.
+const plain = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0, useGrouping: false });
+const brief = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3, useGrouping: false });
 const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
 
 function formatter(format: (value: number) => string): (value: Known) => string {
@@ -16,7 +18,7 @@ export const rate = formatter((value) => (value >= 10 ? whole.format(value) : St
 
 export const bytes = formatter((value) => {
   const power = Math.min(4, Math.max(0, Math.floor(Math.log2(value) / 10)));
-  return `${power === 0 ? whole.format(value) : brief.format(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power] ?? ""}`;
+  return `${power === 0 ? plain.format(value) : brief.format(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power] ?? ""}`;
 });
 
 /** Of milliseconds. */
@@ -24,7 +26,7 @@ export const duration = formatter((ms) => {
   if (ms < 1000) return `${brief.format(ms)} ms`;
   if (ms < 120_000) return `${brief.format(Math.round(ms / 100) / 10)} s`;
   if (ms < 7_200_000) return `${whole.format(ms / 60_000)} min`;
-  return ms < 172_800_000 ? `${whole.format(ms / 3_600_000)} h` : `${whole.format(ms / 86_400_000)} days`;
+  return ms < 172_800_000 ? `${whole.format(ms / 3_600_000)} h` : `${plain.format(ms / 86_400_000)} days`;
 });
 
 /** The browser's time zone at that time, as `synod` reads it: "+09:00" or " UTC". */
