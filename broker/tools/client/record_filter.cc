@@ -111,9 +111,11 @@ void RecordMatcher::Add(size_t field, int64_t size, std::string_view piece) {
 
 bool RecordMatcher::Finds(const Wanted& wanted, std::string_view piece, bool last) {
   if (EndsInPiece(wanted.typed, exact_, piece, last, &scan_.stored_tail)) return true;
-  if (const size_t first = scan_.is_json ? std::string_view::npos : piece.find_first_not_of(" \t\r\n");
+  // White space and a byte-order mark are skipped. A zero byte begins a schema ID, which JSON may follow.
+  constexpr std::string_view kBeforeJson = " \t\r\n\xef\xbb\xbf";
+  if (const size_t first = scan_.is_json ? std::string_view::npos : piece.find_first_not_of(kBeforeJson);
       first != std::string_view::npos)
-    scan_.is_json = piece[first] == '{' || piece[first] == '[' || piece[first] == '"';
+    scan_.is_json = piece[first] == '{' || piece[first] == '[' || piece[first] == '"' || piece[first] == '\0';
   if (!scan_.is_json.value_or(true)) return false;
   const bool typed_escapes = wanted.unescaped != wanted.typed;
   if (!typed_escapes && last && scan_.bytes == std::ssize(piece) && piece.find('\\') == std::string_view::npos)

@@ -93,6 +93,8 @@ TEST(RecordMatcher, FindsTheTextOfJsonHoweverEitherSideEscapesIt) {
       }
     }
   }
+  for (const std::string& prefix : {std::string("\xef\xbb\xbf"), std::string("\0\0\0\0\1", 5)})
+    ExpectSearch(prefix + R"(["K\u00f6ln"])", "Köln", /*exact=*/false, true);
   ExpectSearch(R"(["C:\\new"])", R"(C:\new)", /*exact=*/false, true);
   ExpectSearch(R"(["say \"hi\""])", R"(say "hi")", /*exact=*/false, true);
   ExpectSearch("[\"" + std::string((64 << 10) - 6, 'x') + "K\\u00f6ln\"]", "xKöln", /*exact=*/false, true);
