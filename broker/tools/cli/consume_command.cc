@@ -18,6 +18,7 @@
 #include "broker/tools/cli/result_warning.h"
 #include "broker/tools/client/record_filter.h"
 #include "broker/tools/schemas/record_decoder.h"
+#include "coordinator/base/units.h"
 #include "coordinator/cli/interrupts.h"
 
 namespace synod::cli {
@@ -104,6 +105,8 @@ class Reader {
                    absl::StrCat(Counted(unsearched_, "record"), " with a schema ID could be searched only as bytes",
                                 decoder_ != nullptr ? "" : "; add --schema-registry to search them as JSON"));
     }
+    const bool has_end = o_.until_end || o_.until.has_value() || o_.count > 0;
+    if (!code.has_value() && has_end && interrupts.interrupted()) return env_.Interrupted("not all records were read");
     return code.value_or(kExitOk);
   }
 
@@ -233,9 +236,7 @@ int Leave(Environment& env, const ConsumeOptions& o, KafkaClient& client, int co
 
 // In ms since 1970. InvalidArgument: it is not a time.
 absl::StatusOr<int64_t> ParseUntil(const std::string& text, absl::Time now) {
-  const auto position = ParseLogPosition(text, now);
-  if (position.ok() && position->kind == LogPosition::Kind::kTime) return position->value;
-  if (const auto moment = ParseMoment(text); moment.has_value()) return *moment;
+  if (const auto moment = ParseMoment(text, now); moment.has_value()) return *moment;
   return absl::InvalidArgumentError(
       absl::StrCat("--until: \"", text,
                    "\" must be a time such as 2026-12-19T08:30, @1797669000000 or -1h; --until-end stops at the end, "
@@ -308,12 +309,14 @@ int Consume(Environment& env, ConsumeOptions o) {
   const rd_kafka_metadata_t* metadata = nullptr;
   if (rd_kafka_metadata(client.handle(), 0, nullptr, &metadata, 1000) == RD_KAFKA_RESP_ERR_NO_ERROR)
     rd_kafka_metadata_destroy(metadata);
+  if (!o.group.empty()) WarnOfCommitsOutsideLogs(env, o, *access.brokers, client, *topic, *from);
   ConsumeEnd end(o, until_ms, *access.brokers, client);
   int code =
       member ? SubscribeToTopic(env, o, client) : AssignPartitions(env, o, *access.brokers, client, *topic, *from);
   Reader reader(env, o, *access.brokers, client, end, decoder.has_value() ? &*decoder : nullptr);
   if (code == kExitOk) code = reader.Run();
   end.WarnOfOpenTransactions(env);
+  if (const absl::Status same = end.CheckSameTopic(*topic); !same.ok()) code = FailBrokers(env, same, o.topic);
   return Leave(env, o, client, code);
 }
 

@@ -43,7 +43,12 @@ absl::StatusOr<bool> ConsumeEnd::Reached() {
   if (time_is_ahead_ && !open.empty()) {
     if (*until_ms_ > absl::ToUnixMillis(absl::Now())) return false;
     SYNOD_ASSIGN_OR_RETURN(const auto logs, LogsOf(brokers_, open, std::nullopt, o_.isolation_level()));
-    for (const auto& [partition, log] : logs) must_reach_[partition] = log.end;
+    for (const TopicPartition& partition : open) {
+      if (!logs.contains(partition))
+        return absl::UnavailableError(ToString(partition) +
+                                      " has no leader, so its last records may not have been read");
+      must_reach_[partition] = logs.at(partition).end;
+    }
     time_is_ahead_ = false;
   }
   for (const TopicPartition& partition : open) {
@@ -51,6 +56,17 @@ absl::StatusOr<bool> ConsumeEnd::Reached() {
   }
   reached_ = true;
   return true;
+}
+
+// librdkafka knows topics only by name, and does not read a new partition unless it is in a group.
+absl::Status ConsumeEnd::CheckSameTopic(const kafka::Topic& before) const {
+  if (!reached_) return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Topic now, brokers_.Topic(o_.topic));
+  const bool grew = o_.group.empty() && o_.partitions.empty() && now.partitions.size() > before.partitions.size();
+  if (now.id == before.id && !grew) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(o_.topic, now.id == before.id ? " got more partitions" : " was deleted and created again",
+                   " while it was read, so records may be missing; read it again"));
 }
 
 // For read_committed, a partition ends where its oldest open transaction begins.

@@ -27,6 +27,8 @@ class ConsumeEnd {
 
   // Whether all assigned partitions have ended. Errors are those of asking the leaders.
   absl::StatusOr<bool> Reached();
+  // If the end was reached: an error if it may not be that of `before`, the topic when reading began.
+  absl::Status CheckSameTopic(const kafka::Topic& before) const;
   // If the end was reached, tells which partitions ended early because of an open transaction.
   void WarnOfOpenTransactions(Environment& env) const;
 

@@ -32,7 +32,7 @@ constexpr std::array kPassingConsumerErrors = {
 
 absl::Status ConsumerRefusal(rd_kafka_resp_err_t error, const ConsumeOptions& o) {
   const std::string topic = "topic " + o.topic, group = "group " + o.group;
-  const absl::Status status = KafkaStatus(error, o.group.empty() ? topic : absl::StrCat(topic, ", ", group));
+  absl::Status status = KafkaStatus(error, o.group.empty() ? topic : absl::StrCat(topic, ", ", group));
   if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
       std::ranges::count(kPassingConsumerErrors, error) > 0)
     return absl::OkStatus();

@@ -1,5 +1,6 @@
 #include "broker/tools/cli/consume_start.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -11,6 +12,7 @@
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/last_records.h"
 #include "broker/tools/cli/record_text.h"
+#include "broker/tools/cli/result_warning.h"
 
 namespace synod::cli {
 namespace {
@@ -86,6 +88,35 @@ int AssignPartitions(Environment& env, const ConsumeOptions& o, BrokerConnection
   if (from.kind == LogPosition::Kind::kLast) StartAtLastRecords(env, o, brokers, without_commit, from.value, &start);
   const auto error = rd_kafka_assign(client.handle(), ToList(start).get());
   return error == RD_KAFKA_RESP_ERR_NO_ERROR ? kExitOk : FailBrokers(env, KafkaStatus(error, o.topic));
+}
+
+void WarnOfCommitsOutsideLogs(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers,
+                              KafkaClient& client, const kafka::Topic& topic, LogPosition from) {
+  std::vector<TopicPartition> partitions;
+  Offsets asked;
+  for (const auto& [id, partition] : topic.partitions) {
+    if (partition.leader < 0 || (!o.partitions.empty() && std::ranges::count(o.partitions, id) == 0)) continue;
+    asked[partitions.emplace_back(TopicPartition{o.topic, id})] = RD_KAFKA_OFFSET_INVALID;
+  }
+  const PartitionList committed = ToList(asked);
+  if (partitions.empty() || !GroupCoordinator(brokers, o.group).ok() ||
+      rd_kafka_committed(client.handle(), committed.get(), brokers.timeout_ms()) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    return;
+  // After the commits, which another member may be raising.
+  const auto logs = LogsOf(brokers, partitions, std::nullopt, kafka::Isolation::kReadUncommitted);
+  if (!logs.ok()) return;
+  std::vector<int32_t> outside;
+  for (const auto& [partition, log] : *logs) {
+    const int64_t offset =
+        rd_kafka_topic_partition_list_find(committed.get(), o.topic.c_str(), partition.partition)->offset;
+    if (offset >= 0 && (offset < log.first || offset > log.end)) outside.push_back(partition.partition);
+  }
+  if (outside.empty()) return;
+  WarnOfResult(
+      env, "CommitOutsideLog",
+      absl::StrCat("the commit of group ", o.group, " is outside the log of ", PartitionsText(outside),
+                   ", so reading resumes at the ", from.kind == LogPosition::Kind::kEnd ? "end" : "oldest record",
+                   "; see `synod group reset-offsets`"));
 }
 
 int SubscribeToTopic(Environment& env, const ConsumeOptions& o, KafkaClient& client) {

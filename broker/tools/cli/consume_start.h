@@ -13,5 +13,8 @@ int AssignPartitions(Environment& env, const ConsumeOptions& o, BrokerConnection
                      const kafka::Topic& topic, LogPosition from);
 // Joins the group.
 int SubscribeToTopic(Environment& env, const ConsumeOptions& o, KafkaClient& client);
+// librdkafka silently replaces such a commit by `from`. What cannot be asked now is not reported.
+void WarnOfCommitsOutsideLogs(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers,
+                              KafkaClient& client, const kafka::Topic& topic, LogPosition from);
 
 }  // namespace synod::cli

@@ -107,6 +107,9 @@ absl::Status Send(KafkaClient& client, const ProduceOptions& o, NewRecord record
                           RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY), RD_KAFKA_V_KEY(key_bytes, key_size),
                           RD_KAFKA_V_VALUE(value_bytes, value_size), RD_KAFKA_V_HEADERS(headers.get()), RD_KAFKA_V_END);
     if (error == RD_KAFKA_RESP_ERR_NO_ERROR) (void)headers.release();  // the record owns them now
+    if (error == RD_KAFKA_RESP_ERR__FATAL &&
+        rd_kafka_fatal_error(client.handle(), nullptr, 0) == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED)
+      return absl::FailedPreconditionError("this user needs Write on the topic " + o.topic);
     if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) return KafkaStatus(error, o.topic);
     rd_kafka_poll(client.handle(), 100);
   }
@@ -136,8 +139,9 @@ absl::Status SendLine(KafkaClient& client, const ProduceOptions& o, const Outcom
   SYNOD_ASSIGN_OR_RETURN(std::optional<NewRecord> record, RecordOfLine(o, line, number));
   if (!record.has_value()) return absl::OkStatus();
   rd_kafka_poll(client.handle(), 0);
-  const absl::Status sent = outcomes.refuses_all() ? absl::FailedPreconditionError("earlier records were refused")
-                                                   : Send(client, o, *std::move(record), number);
+  const bool stops = outcomes.refuses_all() || (o.from_json && outcomes.production().failed() > 0);
+  const absl::Status sent = stops ? absl::FailedPreconditionError("earlier records were refused")
+                                  : Send(client, o, *std::move(record), number);
   return sent.ok() ? sent : absl::Status(sent.code(), absl::StrCat("line ", number, ": ", sent.message()));
 }
 

@@ -51,6 +51,18 @@ def consume_waits_for_a_time_to_stop_at(_, tool):
     tool.ok("produce", "window", "--from-json", "-p", "0", given=json.dumps({"value": "out", "timestamp_ms": until}))
     equal(tool.ok("consume", "window", "--until", f"@{until}"), "in\n", "the records before the time")
     check(time.time() * 1000 >= until, "the empty partition is read until the time has come")
+    tool.ok("group", "reset-offsets", "late", "--topic", "window", "--to-earliest", "--execute")
+    tool.ok("topic", "delete-records", "window:0", "--before", "1", "--execute")
+    code, out, err = tool.run("consume", "window", "--group", "late", "-p", "0", "-e")
+    equal((code, out, "outside the log of partition 0" in err), (0, "out\n", True), f"a commit below the start: {err}")
+
+    reader = tool.start("consume", "window", "--until", f"@{until + 600_000}")
+    equal(reader.stdout.readline(), "out\n", "the reader has started")
+    tool.ok("topic", "alter", "window", "--partitions", "3")
+    for partition in "01":
+        tool.ok("produce", "window", "--from-json", "-p", partition, given=json.dumps({"timestamp_ms": until + 600_000, "value": ""}))
+    err = reader.communicate(timeout=60)[1]
+    equal((reader.returncode, "got more partitions" in err), (1, True), f"a partition that was not read: {err}")
 
 
 def produce_copies_what_consume_prints(cluster, tool):

@@ -198,7 +198,7 @@ def lag_is_measured_wherever_the_leader_is(cluster, tool):
 
 def ctrl_c_ends_both_ends_with_all_said(_, tool):
     tool.ok("topic", "create", "taps", "-r", "3")
-    reader = tool.start("consume", "taps")
+    reader, bounded = tool.start("consume", "taps"), tool.start("consume", "taps", "--count", "2")
     writer = tool.start("produce", "taps")
     writer.stdin.write("one\n")
     writer.stdin.flush()
@@ -207,6 +207,9 @@ def ctrl_c_ends_both_ends_with_all_said(_, tool):
     equal(ended(writer), (130, "Produced 1 record to taps: partition 0 offset 0\n", ""), "the end of the writer")
     reader.send_signal(signal.SIGINT)
     equal(ended(reader), (0, "", ""), "the end of the reader")
+    equal(bounded.stdout.readline(), "one\n", "the first of two records")
+    bounded.send_signal(signal.SIGTERM)
+    equal(ended(bounded), (143, "", "synod: interrupted; not all records were read\n"), "a reader that was to go further")
 
 
 def a_consumer_exits_when_its_topic_is_deleted(_, tool):
