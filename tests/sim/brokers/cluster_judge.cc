@@ -126,9 +126,11 @@ void ClusterJudge::SeeTopic(const std::string& name, const ZnodeChange& change,
         std::ranges::count(transaction, broker::cluster::PartitionStatePath(partition), &ZnodeChange::path) > 0);
   }
   topic.replicas.clear();
+  topic.adding.clear();
   topic.moving = false;
   for (const broker::cluster::PartitionInfo& partition : info.partitions) {
     topic.replicas.push_back(partition.replicas);
+    topic.adding.push_back(partition.adding.size());
     topic.moving = topic.moving || !partition.adding.empty() || !partition.removing.empty();
   }
 }

@@ -63,7 +63,10 @@ class ClusterJudge {
   const std::vector<broker::BrokerId>& ReplicasOf(const TopicPartition& partition) const {
     return TopicOf(partition)->replicas[static_cast<size_t>(partition.partition)];
   }
-  size_t MinInSync(const TopicPartition& partition) const { return ReplicasOf(partition).size() < 3 ? 1 : 2; }
+  size_t MinInSync(const TopicPartition& partition) const {
+    return ReplicasOf(partition).size() - TopicOf(partition)->adding[static_cast<size_t>(partition.partition)] < 3 ? 1
+                                                                                                                   : 2;
+  }
   const broker::TopicId& IdOf(const TopicPartition& partition) const { return TopicOf(partition)->id; }
   // Rot is found by who reads, and mended from another replica. Reads every log whole. Empty: all are sound.
   std::string Damaged() const;
@@ -87,8 +90,9 @@ class ClusterJudge {
     broker::TopicId id;
     absl::Duration born;
     std::vector<std::vector<broker::BrokerId>> replicas;
-    bool moving = false;  // a reassignment is under way
-    bool first = true;    // there was none of this name before
+    std::vector<size_t> adding;  // how many of them a reassignment is adding
+    bool moving = false;         // a reassignment is under way
+    bool first = true;           // there was none of this name before
   };
   void See(const std::vector<broker::cluster::ZnodeChange>& changes);
   void SeeTopic(const std::string& name, const broker::cluster::ZnodeChange& change,
