@@ -10,7 +10,7 @@
 #                 two idle cores, 7 GB of memory, and the ports 30009 to 30013
 #   power-cuts    kills a loaded machine --cuts times (default 100), half each on ext4 and XFS
 #   machines      starts three machines, prints how to log in, and waits for Ctrl-C
-# --package: test this file instead of building one. --old-package: upgrade from this file instead of building release 0.3 from the git history.
+# --package: test this file instead of building one. --old-package: upgrade from this file instead of building the last release from the git history.
 # --only: run the tests whose names contain TEXT. --seed: repeat the random choices of the run that printed this seed.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

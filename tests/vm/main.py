@@ -11,11 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests import ROOT
+from tests.compatibility.harness import releases
 from tests.harness.report import Report
 from tests.vm import chart, container, power_cuts, services
 from tests.vm.image import machine_image
 
-PREVIOUS_RELEASE = "17b6a54b"
 SUITES = {
     "services": [services.a_disk_is_added_repaired_and_replaced, services.logs_credentials_and_removal_work_as_described,
                  services.the_previous_release_is_upgraded],
@@ -26,17 +26,21 @@ SUITES = {
 }
 
 
-def build_package(checkout):
-    subprocess.run([checkout / "scripts/package.sh"], stdout=sys.stderr, check=True)
+def build_package(checkout, *options):
+    subprocess.run([checkout / "scripts/package.sh", *options], stdout=sys.stderr, check=True)
     return next(checkout.glob("build/packages/synod_*.deb"))
 
 
-def previous_release():
-    checkout = ROOT / "build/vm" / PREVIOUS_RELEASE
+def build_previous_package():
+    """It has no link-time optimization, so that the compiler cache shares its objects with scripts/upgrade.sh."""
+    commit = releases()[-1].name
+    checkout = ROOT / "build/vm" / commit
     if not checkout.exists():
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, checkout], check=True)
-    subprocess.run(["git", "-C", checkout, "checkout", "--quiet", PREVIOUS_RELEASE], check=True)
-    return checkout
+    subprocess.run(["git", "-C", checkout, "checkout", "--quiet", commit], check=True)
+    subprocess.run([checkout / "scripts/packages.sh", "build", "packaging"], stdout=sys.stderr, check=True)
+    subprocess.run([checkout / "scripts/build.sh", "release", "installable"], stdout=sys.stderr, check=True)
+    return build_package(checkout, "--built", checkout / "build/release")
 
 
 def lend_machines(image, package):
@@ -71,7 +75,7 @@ def main():
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     options.package = options.package or build_package(ROOT)
     if {services.the_previous_release_is_upgraded, *SUITES["kubernetes"]} & set(tests):
-        options.old_package = options.old_package or build_package(previous_release())
+        options.old_package = options.old_package or build_previous_package()
     image = machine_image(filter(None, [options.package, options.old_package]))
     if "machines" in options.suites:
         signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})

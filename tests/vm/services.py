@@ -132,6 +132,7 @@ def the_previous_release_is_upgraded(image, options):
         machine.run("sudo apt-get install ./synod_new.deb", typed="N\nN\n")  # keep the changed configuration files
         equal(broker_pid(machine), pid, "the broker's process")
         check(machine.run("synod --version") != old, "both packages have the same programs")
+        equal(machine.run("sudo synod --json profile list"), "", "the profiles after the upgrade")
         machine.run(f"sudo systemctl restart {UNITS}")
         fill(machine, "second")
         machine.reboot()
