@@ -8,6 +8,7 @@
 #include <string>
 
 #include "tests/sim/apart.h"
+#include "tests/sim/old_copy_run.h"
 #include "tests/sim/sim_limits.h"
 #include "tests/sim/sim_run.h"
 #include "tests/support/places.h"
@@ -127,6 +128,18 @@ TEST_P(Seeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Ensemble, Seeds, ::testing::Range<uint64_t>(1, Groups() + 1));
+
+// D15: with these seeds an old copy lets a term be won twice, and its second leader has no write yet.
+TEST(OldCopy, ATermThatWasWonTwiceLosesNothingBeforeTheFirstWrite) {
+  spdlog::set_level(spdlog::level::off);
+  for (const uint64_t seed : {1799051747380500540u, 1799051747380500692u}) {
+    RunOptions options;
+    options.seed = seed;
+    RunResult result = RunApart(RunOldCopy, options);
+    EXPECT_EQ(result.failure, "") << "seed " << seed;
+    EXPECT_EQ(result.counts["old copies that lost nothing"], 1u) << "seed " << seed;
+  }
+}
 
 // L17: with rates as the only fault, no client loses a session, or doubts it.
 TEST(TenantRates, CostNoSession) {

@@ -106,6 +106,10 @@ class Core {
   // disconnects, or after one election timeout (R12); proposals then go on.
   ProposeResult TransferLeadership(ServerId target);
 
+  // `peer` has committed the log up to `committed`. A leader steps down if that continues its own log in its own term:
+  // an old copy of a data directory has then let the term be won twice, and nothing is lost if `peer` leads (D15).
+  void PeerCommitted(ServerId peer, LogEnd committed);
+
   // The peer's authenticated connection is up, or down. Down of the leader's clears "heard from the leader" at once
   // (L10).
   void PeerConnected(const Identity& peer);

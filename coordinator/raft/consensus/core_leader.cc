@@ -157,6 +157,11 @@ void Core::OwnDiskStalled() {
   }
 }
 
+void Core::PeerCommitted(ServerId peer, LogEnd committed) {
+  if (std::holds_alternative<Leader>(state_) && committed.term == term_ && committed.index > log_.last())
+    StepDown(SteppedDown::Reason::kTermReused, term_, peer);
+}
+
 void Core::HoldReads(bool held) {
   auto* leader = std::get_if<Leader>(&state_);
   if (leader != nullptr && std::exchange(leader->reads_held, held) != held) leader_work_ = true;

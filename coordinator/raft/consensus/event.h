@@ -105,6 +105,7 @@ struct SteppedDown {
     kDiskStalled,
     kLogDamaged,
     kSnapshotInstalled,
+    kTermReused,  // `peer` has committed entries of this term that the leader lacks (D15)
   };
   Term term;
   bool was_leader = false;

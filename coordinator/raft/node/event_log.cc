@@ -111,6 +111,10 @@ std::string NameReason(const consensus::SteppedDown& event) {
       return "the log sync is stalled";
     case Reason::kLogDamaged:
       return "an entry of this server's log is damaged";
+    case Reason::kTermReused:
+      return absl::StrCat(NameServer(event.peer),
+                          " has committed entries that this server lacks, probably because a server was started from "
+                          "an old copy of its data");
     case Reason::kSnapshotInstalled:
       break;
   }

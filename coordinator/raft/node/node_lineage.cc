@@ -27,8 +27,12 @@ void Node::DropCore() {
 }
 
 void Node::Handle(const consensus::Identity& from, interfaces::HistoryReport report) {
+  const consensus::LogEnd committed{report.committed.term, report.committed.index};
+  const bool fenced = report.fenced;
   history_->OnReport(from.server, std::move(report));
-  FenceIfDiverged();
+  if (FenceIfDiverged() || fenced || history_->Diverged(from.server)) return;
+  core_->PeerCommitted(from.server, committed);
+  if (core_->HasOutput()) ScheduleDrain();
 }
 
 bool Node::FenceIfDiverged() {

@@ -117,6 +117,20 @@ TEST(CoreLeader, WithoutANamedTargetTheMostUpToDateVoterTakesOver) {
   EXPECT_EQ(lone.core().TransferLeadership(ServerId(4)), ProposeResult::kTransferring);
 }
 
+// D15
+TEST(CoreLeader, StepsDownForAPeerThatHasCommittedMoreOfItsTerm) {
+  LoneCore lone;
+  lone.Start();
+  lone.LeadEstablished();
+  const Term term = lone.core().term();
+  const LogIndex last = lone.core().last_index();
+  lone.core().PeerCommitted(ServerId(3), {term, last});
+  EXPECT_EQ(lone.core().role(), Role::kLeader);
+  lone.core().PeerCommitted(ServerId(3), {term, last + 1});
+  EXPECT_EQ(lone.core().role(), Role::kFollower);
+  EXPECT_EQ(lone.core().term(), term);
+}
+
 // R12
 TEST(CoreLeader, ATransferIsGivenUpAfterAnElectionTimeout) {
   LoneCore lone;
