@@ -233,7 +233,9 @@ bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
     }
     wanted->eligible_offset = high_watermark_;
   }
-  if (wanted->isr.size() > 1 || assignment_.min_insync_replicas < 2) wanted->eligible.clear();
+  // A replica that was elected from outside the set may not have synced the records that the eligible ones have.
+  const bool suffices_alone = assignment_.min_insync_replicas < 2 && synced_offset_ >= epoch_start_;
+  if (wanted->isr.size() > 1 || suffices_alone) wanted->eligible.clear();
   if (wanted->eligible.empty()) wanted->eligible_offset = 0;
   return true;
 }

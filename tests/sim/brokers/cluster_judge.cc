@@ -72,6 +72,7 @@ void ClusterJudge::See(const std::vector<ZnodeChange>& changes) {
     if (losses_allowed_) continue;
     // An outdated sole member stays in the set until the logs were compared (B26).
     if (state.leader == kNoBroker && IsHeldOutside(partition, state, AcknowledgedEnd(partition))) continue;
+    if (IsHeldUntilSynced(partition, state)) continue;
     if (AcknowledgedEnd(partition) > 0 && !IsHeld(partition, state, 0))
       Violated(absl::StrCat(partition.ToString(), ": nobody in the in-sync set has all that was acknowledged, up to ",
                             records_->acknowledged_end(partition), ": ", *change.data, HeldText(partition)));
@@ -201,6 +202,20 @@ bool ClusterJudge::IsHeldOutside(const TopicPartition& partition, const StateJud
   if (topic == nullptr || state.isr.size() != 1 || end > state.alone_at.offset) return false;
   return std::ranges::any_of(topic->replicas[static_cast<size_t>(partition.partition)], [&](BrokerId id) {
     return id != state.isr.front() && broker(id).HeldEnd(topic->id, partition.partition) >= end;
+  });
+}
+
+// A sole member may be elected before it has synced its log. If it loses that, its stored position shows it, and an
+// eligible replica takes over (B31).
+bool ClusterJudge::IsHeldUntilSynced(const TopicPartition& partition, const StateJudge::PartitionState& state) const {
+  const Topic* const topic = TopicOf(partition);
+  const int64_t end = AcknowledgedEnd(partition);
+  if (topic == nullptr || state.isr.size() != 1 || end > state.alone_at.offset) return false;
+  const auto* const sole = broker(state.isr.front()).Find(partition);
+  if (sole == nullptr || sole->log()->end_offset() < end) return false;
+  return std::ranges::any_of(state.eligible, [&](const auto& eligible) {
+    const SimBroker& holder = broker(eligible.first);
+    return holder.log_dir_id() == eligible.second && holder.HeldEnd(topic->id, partition.partition) >= end;
   });
 }
 

@@ -104,6 +104,7 @@ class ClusterJudge {
   int64_t AcknowledgedEnd(const TopicPartition& partition) const;
   bool IsHeld(const TopicPartition& partition, const StateJudge::PartitionState& state, int without) const;
   bool IsHeldOutside(const TopicPartition& partition, const StateJudge::PartitionState& state, int64_t end) const;
+  bool IsHeldUntilSynced(const TopicPartition& partition, const StateJudge::PartitionState& state) const;
   std::string HeldText(const TopicPartition& partition) const;
   void JudgePartition(const TopicPartition& partition, const StateJudge::PartitionState& state);
   const Topic* TopicOf(const TopicPartition& partition) const;

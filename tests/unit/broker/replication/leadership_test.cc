@@ -104,6 +104,20 @@ TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
   EXPECT_EQ(leadership.low_watermark(50), 50);
 }
 
+TEST_F(LeadershipTest, B31EligibleReplicasStayUntilAnElectedLogIsSynced) {
+  assignment_.compares_logs = true;
+  assignment_.min_insync_replicas = 1;
+  cluster::PartitionState state = Lead({kLeader}).state();
+  state.alone_at = {LeaderEpoch(4), 100};
+  state.eligible[kN] = assignment_.registered.at(kN).log_dir_id;
+  Leadership leadership(kLeader, {.state = state, .epoch_start = 100, .synced_offset = 0, .now = At(0)}, assignment_);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
+  leadership.OnSynced(100);
+  const std::optional<cluster::PartitionState> alone = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(alone), Ids{kLeader});
+  EXPECT_TRUE(alone->eligible.empty());
+}
+
 TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) {
   assignment_.compares_logs = true;
   Leadership leadership = Lead({kLeader}, /*end=*/100, /*high_watermark=*/80);
