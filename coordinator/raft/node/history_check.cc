@@ -100,11 +100,17 @@ void HistoryCheck::Tick(const consensus::Core& core, absl::Duration now) {
   }
 }
 
-std::optional<std::string> HistoryCheck::TakeUnsaved() {
-  if (!std::exchange(unsaved_, false)) return std::nullopt;
+std::optional<std::string> HistoryCheck::TakeUnsaved(bool retry) {
+  if (!std::exchange(unsaved_, false) && !(retry && save_failed_)) return std::nullopt;
+  ++saves_;
   interfaces::HistoryReport stored;
   stored.marks = marks_;
   return stored.Encode();
+}
+
+void HistoryCheck::OnSaved(bool ok) {
+  --saves_;
+  save_failed_ = !ok;
 }
 
 interfaces::HistoryReport HistoryCheck::Report() const {

@@ -35,9 +35,10 @@ class HistoryCheck {
   void OnApplied(const consensus::Entry& entry);
   // Notes the commit index, and repeats the report to the peers that have diverged.
   void Tick(const consensus::Core& core, absl::Duration now);
-  // The marks, if they have changed since the last call.
-  std::optional<std::string> TakeUnsaved();
-  void OnSaveFailed() { unsaved_ = true; }
+  // The marks, if they have changed since the last call, or, with `retry`, if their save has failed. OnSaved follows.
+  std::optional<std::string> TakeUnsaved(bool retry);
+  void OnSaved(bool ok);
+  bool saving() const { return saves_ > 0; }
 
   // For a peer of the same ensemble. Call it before anything else is sent to that peer.
   void OnPeerUp(const consensus::Identity& peer);
@@ -84,6 +85,8 @@ class HistoryCheck {
   interfaces::HistoryMark committed_;
   bool awaits_commands_ = true;  // every entry is marked, up to the next one with commands
   bool unsaved_ = false;
+  bool save_failed_ = false;
+  int saves_ = 0;  // in progress
   bool fenced_ = false;
   std::map<ServerId, Peer> peers_;
   std::optional<LogIndex> other_leader_at_;  // since the last verdict

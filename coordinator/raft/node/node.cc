@@ -188,7 +188,8 @@ void Node::OnTick() {
   sender_.Tick(now);
   unloader_->Tick(*core_, now);
   KeepRoster(now);
-  if (!receiver_.finishing() && scheduler_.IsDue())
+  // After a snapshot, a restart no longer replays the entries that the marks came from (D15).
+  if (!receiver_.finishing() && scheduler_.IsDue() && SaveHistory(/*retry=*/false))
     scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
   const bool may_stop = !leading() || now >= stop_deadline_;
   // The first choice may have disconnected, or there may have been none.

@@ -210,7 +210,7 @@ class Node final : public interfaces::TransportListener {
   // Fences this server if its history has diverged from its leader's (D15). Returns whether it did. Not within Drain.
   bool FenceIfDiverged();
   std::string DivergedRefusal() const;
-  void SaveHistory();
+  bool SaveHistory(bool retry);  // whether no save is in progress
 
   // The loop.
   void ScheduleTick();

@@ -56,18 +56,19 @@ std::string Node::DivergedRefusal() const {
       "servers, run `synod-coordinator --recover FILE` here and `--rejoin FILE` on the others, and start them");
 }
 
-void Node::SaveHistory() {
-  std::optional<std::string> marks = history_->TakeUnsaved();
-  if (!marks || !deps_.save_history) return;
+bool Node::SaveHistory(bool retry) {
+  std::optional<std::string> marks = deps_.save_history ? history_->TakeUnsaved(retry) : std::nullopt;
+  if (!marks) return !history_->saving();
   // Raft does not need the marks, so a failure is not fatal.
-  auto failed = scope_.Bind([this] { history_->OnSaveFailed(); });
+  auto saved = scope_.Bind([this](bool ok) { history_->OnSaved(ok); });
   deps_.worker->Post(
-      [save = deps_.save_history, marks = *std::move(marks), loop = deps_.loop, failed = std::move(failed)]() mutable {
+      [save = deps_.save_history, marks = *std::move(marks), loop = deps_.loop, saved = std::move(saved)]() mutable {
         const absl::Status status = save(marks);
-        if (status.ok()) return;
-        SLOG_WARN_LIMITED("cannot save the history file: {}; retrying after the next snapshot", status.ToString());
-        loop->Post(std::move(failed));
+        if (!status.ok())
+          SLOG_WARN_LIMITED("cannot save the history file: {}; retrying after the next snapshot", status.ToString());
+        loop->Post([saved = std::move(saved), ok = status.ok()]() mutable { saved(ok); });
       });
+  return false;
 }
 
 interfaces::ProbeReply Node::OnProbe() const {

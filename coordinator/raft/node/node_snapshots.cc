@@ -15,6 +15,7 @@ void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done)
     return done(absl::UnavailableError("this server is catching up from a snapshot; try again later"));
   if (scheduler_.running() || receiver_.finishing())
     return done(absl::UnavailableError("a snapshot is already being written; try again later"));
+  SaveHistory(/*retry=*/false);
   scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
 }
 
@@ -34,7 +35,7 @@ void Node::SendSnapshot(ServerId peer) {
 }
 
 void Node::OnSnapshotDurable() {
-  SaveHistory();  // a restart no longer replays the entries that the marks came from
+  SaveHistory(/*retry=*/true);
   TellDiskLow();
   for (ServerId peer : scheduler_.TakeWaitingPeers()) SendSnapshot(peer);
 }
