@@ -219,6 +219,11 @@ TEST_F(LossTest, B32ABatchOfALeaderWhoseJournalLackedItsEpochIsNoLoss) {
     const auto sent = brokers_.Send("not committed");
     ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.Replica(1)->log()->end_offset() == 6; }));
     ASSERT_FALSE(sent->answered);
+    if (noticed) {  // as when the controller removes a follower
+      state = brokers_.State().value_or(state);
+      state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+      SetState(state);
+    }
     brokers_.SetControllerAway(!noticed);
     Kill(1);
     brokers_.Run(absl::Seconds(1));
