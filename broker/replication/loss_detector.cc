@@ -4,11 +4,20 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/losses.h"
 #include "broker/replication/loss_reports.h"
 
 namespace synod::broker::replication {
+namespace {
+
+std::string JudgedReplicaId(const std::string& wal, const Partition& partition) {
+  return cluster::LossId("wal",
+                         absl::StrCat(wal, "/", partition.topic_id().ToString(), "/", partition.name().partition));
+}
+
+}  // namespace
 
 std::set<std::string> LossDetector::UnjudgedWals(LogDirectory* directory) const {
   std::set<std::string> ids;
@@ -17,6 +26,16 @@ std::set<std::string> LossDetector::UnjudgedWals(LogDirectory* directory) const 
     if (!parts_.reporter->Remembers(id)) ids.insert(std::move(id));
   }
   return ids;
+}
+
+void LossDetector::NoteJudged(const Partition& partition) {
+  // Of all directories, because it may move.
+  for (const auto& directory : *parts_.directories) {
+    for (const std::string& wal : UnjudgedWals(directory.get())) {
+      const std::string id = JudgedReplicaId(wal, partition);
+      if (!parts_.reporter->Remembers(id)) parts_.reporter->Remember(id);
+    }
+  }
 }
 
 LeaderEpoch LossDetector::JournaledEpoch(const TopicId& id, int32_t partition) const {
@@ -28,8 +47,11 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
   if (const auto reported = started_again_.extract(partition.name()); reported && reported.mapped() == id) return;
   const log::PartitionLog& log = *partition.log();
   const LeaderEpoch epoch = std::max(log.last_epoch(), JournaledEpoch(id, partition.name().partition));
+  const auto judged = [&](const std::string& wal) {
+    return parts_.reporter->Remembers(JudgedReplicaId(wal, partition));
+  };
   // Without an epoch, the replica is new.
-  const bool corrupt_wal = epoch != kNoEpoch && !UnjudgedWals(partition.directory()).empty();
+  const bool corrupt_wal = epoch != kNoEpoch && !std::ranges::all_of(UnjudgedWals(partition.directory()), judged);
   // The stored high watermark may be from before `synod link rewind` shortened the log, which the link fills again.
   if (log.rewind_state().rewound_in >= std::max(epoch.value(), 1) && parts_.image->links().Following(id) != nullptr)
     high_watermark = 0;
@@ -39,7 +61,7 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
 
 void LossDetector::OnState(const Partition& partition, const cluster::PartitionState& state) {
   const auto found = suspects_.find(partition.name());
-  if (found == suspects_.end()) return;
+  if (found == suspects_.end()) return NoteJudged(partition);
   // Nothing is committed beyond the stored position while a replica is eligible (B31).
   if (state.eligible.contains(parts_.options->id) && state.alone_at.offset > 0 &&
       partition.log()->end_offset() >= state.alone_at.offset && partition.log()->last_epoch() >= state.alone_at.epoch)
@@ -52,10 +74,14 @@ void LossDetector::OnState(const Partition& partition, const cluster::PartitionS
   if (partition.log()->damaged_from() >= 0) return;
   const Suspect suspect = suspects_.extract(found).mapped();
   if (suspect.id != partition.topic_id()) return;
-  if (partition.log()->end_offset() < suspect.known.offset) return ReportShortLog(partition, suspect.known);
   // Otherwise the most recent of several logs was elected (B26).
   const bool uncompared = state.isr.size() == 1 || state.unclean_epoch == state.leader_epoch;
-  if (suspect.corrupt_wal && partition.role() == Partition::Role::kLeader && uncompared) ReportCorruptWal(partition);
+  if (partition.log()->end_offset() < suspect.known.offset) {
+    ReportShortLog(partition, suspect.known);
+  } else if (suspect.corrupt_wal && partition.role() == Partition::Role::kLeader && uncompared) {
+    ReportCorruptWal(partition);
+  }
+  NoteJudged(partition);
 }
 
 void LossDetector::OnAllReplicasLost(const TopicPartition& name, const cluster::PartitionState& state) {

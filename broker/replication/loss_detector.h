@@ -56,6 +56,8 @@ class LossDetector {
 
   // The corrupt write-ahead logs of the directory whose replicas have not all been judged, as ids for the reporter.
   std::set<std::string> UnjudgedWals(LogDirectory* directory) const;
+  // Until those are judged as a whole, notes that this replica lacks nothing because of them, or that it was reported.
+  void NoteJudged(const Partition& partition);
   LeaderEpoch JournaledEpoch(const TopicId& id, int32_t partition) const;
   bool AllReplicasRun(const TopicPartition& name) const;
   void CheckDamage();

@@ -277,6 +277,21 @@ TEST_F(LossTest, B32ACorruptWriteAheadLogOfASoleReplicaIsReportedOnce) {
   EXPECT_EQ(Settled(), lines);
 }
 
+TEST_F(LossTest, B32ACorruptWriteAheadLogIsNotReportedAgainWhileAnotherReplicaIsOutOfSync) {
+  Create({1}, /*stored=*/false);
+  brokers_.CreateTopic("u", {2, 1});
+  brokers_.Run(absl::Milliseconds(50));
+  CorruptWal(1);
+  brokers_.Run(2 * brokers_.options.replica_lag_time_max);
+  brokers_.Crash(2);
+  brokers_.Start(1);
+  const Lines lines = Settled();
+  EXPECT_EQ(lines, Lines{"short-log t-0 from offset 5"});
+  Write(1);
+  Restart(1);
+  EXPECT_EQ(Settled(), lines);
+}
+
 TEST_F(LossTest, B32ACorruptWriteAheadLogIsNoLossIfTheStoredPositionProvesTheLogComplete) {
   ElectAfterCorruptWal(/*stored_position=*/5);
   EXPECT_EQ(Settled(), Lines{});
