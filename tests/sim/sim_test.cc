@@ -141,6 +141,16 @@ TEST(OldCopy, ATermThatWasWonTwiceLosesNothingBeforeTheFirstWrite) {
   }
 }
 
+// D15: with this seed the only holder of the first history crashes just after the first snapshot of a term.
+TEST(OldCopy, ACrashAfterASnapshotHidesNoDivergence) {
+  spdlog::set_level(spdlog::level::off);
+  RunOptions options;
+  options.seed = 1799052841030501524u;
+  RunResult result = RunApart(RunOldCopy, options);
+  EXPECT_EQ(result.failure, "");
+  EXPECT_EQ(result.counts["old copies that split the history"], 1u);
+}
+
 // L17: with rates as the only fault, no client loses a session, or doubts it.
 TEST(TenantRates, CostNoSession) {
   spdlog::set_level(spdlog::level::off);
