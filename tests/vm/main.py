@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests import ROOT
-from tests.compatibility.harness import releases
 from tests.harness.report import Report
 from tests.vm import chart, container, power_cuts, services
 from tests.vm.image import machine_image
@@ -33,7 +32,8 @@ def build_package(checkout, *options):
 
 def build_previous_package():
     """It has no link-time optimization, so that the compiler cache shares its objects with scripts/upgrade.sh."""
-    commit = releases()[-1].name
+    numbers = ROOT.glob("tests/compatibility/releases/*/number")
+    commit = max(numbers, key=lambda file: [int(part) for part in file.read_text().split(".")]).parent.name
     checkout = ROOT / "build/vm" / commit
     if not checkout.exists():
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, checkout], check=True)
