@@ -35,7 +35,8 @@ TEST_F(CompletionTest, OffersCommandsAtEveryDepthAndTheirOptions) {
               ElementsAre("rebalance", "recover", "restore"));
   EXPECT_THAT(Completions(env_, {"topic", "acl"}, ""), ElementsAre("add", "remove", "list"));
   EXPECT_THAT(Completions(env_, {"nonsense"}, ""), IsEmpty());
-  EXPECT_EQ(AfterTab("consume orders --unt"), "consume orders --until-end ");
+  EXPECT_EQ(AfterTab("consume orders --unt"), "consume orders --until") << "one option is a prefix of another";
+  EXPECT_EQ(AfterTab("consume orders --until-"), "consume orders --until-end ");
   EXPECT_EQ(AfterTab("get /a --js"), "get /a --json ");
   EXPECT_EQ(AfterTab("lock /a --time"), "lock /a --timeout ") << "its own option hides the global one";
   EXPECT_EQ(AfterTab("set /a -- --js"), "set /a -- --js");
