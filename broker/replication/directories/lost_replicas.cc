@@ -34,7 +34,8 @@ void LostReplicas::OnRegistered(const Registration& registration) {
 
 bool LostReplicas::OnMissing(const TopicPartition& name, const TopicId& id) {
   Missing& missing = missing_[name];
-  if (missing.id != id) missing = {id, std::nullopt};
+  if (missing.id != id || CountedAs(image_->partition(name)->state, options_->id) == nullptr)
+    missing = {id, std::nullopt};
   return MustWait(name, id);
 }
 
@@ -43,15 +44,17 @@ bool LostReplicas::MustWait(const TopicPartition& name, const TopicId& id) {
   if (missing == missing_.end() || missing->second.id != id) return false;
   std::optional<Registration>& member_as = missing->second.member_as;
   const Registration* const counted = CountedAs(image_->partition(name)->state, options_->id);
+  if (!member_as.has_value() && counted != nullptr) member_as = *counted;
+  // This process has earned a membership, so it may also return as an eligible replica, whose czxid is 0 (B31).
+  if (first_registration_.czxid != 0 && member_as.has_value() && member_as->czxid >= first_registration_.czxid)
+    return false;
   if (counted == nullptr) {
     member_as.reset();
     return false;
   }
-  if (!member_as.has_value()) member_as = *counted;
   if (first_registration_.czxid == 0) return true;
-  // This process earned the membership, or the controller sees for itself that the disk is another one.
-  if (member_as->czxid >= first_registration_.czxid || member_as->log_dir_id != first_registration_.log_dir_id)
-    return false;
+  // The controller sees for itself that the disk is another one.
+  if (member_as->log_dir_id != first_registration_.log_dir_id) return false;
   WriteMark(name);
   return true;
 }

@@ -54,7 +54,8 @@ class LostReplicas {
  private:
   struct Missing {
     TopicId id;
-    std::optional<Registration> member_as;  // the first one seen since this broker was last seen out of sync
+    // The first one seen since this broker was last seen out of sync. One of this process stays until OnMissing.
+    std::optional<Registration> member_as;
   };
   void WriteMark(const TopicPartition& name);
   // Logs `message` if the write succeeds.
