@@ -31,7 +31,10 @@ void StateUnloader::OnOffer(consensus::Core& core, const consensus::Identity& fr
   const bool behind = core.Status().vote_end < consensus::LogEnd{offer.meta.term, offer.meta.index};
   const bool loaded = deps_.state_machine->loaded();
   // It has caught up from a log and may have to lead. Transfers that keep failing must not delay its reload.
-  if (!loaded && !behind) return;
+  if (!loaded && !behind) {
+    offered_ = {};  // a new leader may offer an older snapshot, and send nothing else until it is answered
+    return;
+  }
   const bool unload = loaded && behind && deps_.state_machine->applied_index() != LogIndex(0) &&
                       deps_.state_machine->memory_bytes() >= options_.unload_from_bytes && !deps_.receiver->finishing();
   if (unload && !PrepareUnload(core)) return;

@@ -80,7 +80,7 @@ class StateUnloader {
   const Options options_;
   const Dependencies deps_;
   TaskScope scope_;
-  consensus::LogEnd offered_;  // the end of the last snapshot that was accepted
+  consensus::LogEnd offered_;  // the end of the last snapshot that was accepted, unless one was ignored since
   std::shared_ptr<Reload> reload_;
   bool reload_ready_ = false;  // the worker has finished it
   absl::Duration last_busy_;   // when a transfer or a reload last ran

@@ -119,6 +119,16 @@ TEST_F(StateUnloaderTest, UnderALeaderItWaitsForTheNextOfferBeforeItReloads) {
   EXPECT_TRUE(state_.loaded());
 }
 
+TEST_F(StateUnloaderTest, ItReloadsSoonIfTheNextOfferIsWithinItsLog) {
+  Append(11, 30, 10);
+  Unload();
+  for (int i = 0; i < 5 && !state_.loaded(); ++i) {
+    Say(2, interfaces::SnapshotOffer{.id = 6, .term = Term(1), .meta = {LogIndex(20), Term(1), All()}});
+    Run(absl::Seconds(1));
+  }
+  EXPECT_TRUE(state_.loaded());
+}
+
 TEST_F(StateUnloaderTest, ASlowTransferIsNotGivenUpWhileItsSenderIsConnected) {
   Unload();
   Run(absl::Seconds(20));
