@@ -26,16 +26,18 @@ void ClusterFacts::See(const ZnodeChange& change) {
   if (!change.data.has_value() || !parts_.judge->Exists(partition)) return void(partitions_.erase(partition));
   const StateJudge::PartitionState& state = parts_.judge->states().states().at(partition);
   Tracked& tracked = partitions_[partition];
+  tracked.before = tracked.now;
   for (const auto& [id, registration] : state.registrations) {
     if (registration.log_dir_id == broker::cluster::kLostLogDirId) {
-      tracked.missing.insert(id);
+      tracked.now.missing.insert(id);
     } else {
-      tracked.missing.erase(id);
+      tracked.now.missing.erase(id);
     }
   }
-  tracked.counted_before = tracked.counted;
-  if (state.unused) tracked.counted = {};
-  tracked.counted.OnInSyncSet(broker::Numbers(state.isr), static_cast<int>(parts_.judge->MinInSync(partition)));
+  if (state.unused) tracked.now.counted = {};
+  tracked.now.counted.OnInSyncSet(broker::Numbers(state.isr), static_cast<int>(parts_.judge->MinInSync(partition)));
+  tracked.now.eligible.clear();
+  for (const auto& [id, log_dir_id] : state.eligible) tracked.now.eligible.insert(id);
   const bool led = state.leader != broker::kNoBroker;
   if (tracked.led && !led) tracked.leaderless_since = parts_.world->now();
   if (tracked.led && led && tracked.epoch != state.leader_epoch) tracked.leaderless_since = absl::InfiniteDuration();
@@ -52,14 +54,14 @@ std::vector<BrokerId> ClusterFacts::BrokersOf(const TopicPartition& partition) c
 }
 
 PartitionFacts ClusterFacts::Of(const TopicPartition& partition) const {
-  return Gather(partition, partitions_.at(partition).counted);
+  return Gather(partition, partitions_.at(partition).now);
 }
 
 PartitionFacts ClusterFacts::BeforeLastState(const TopicPartition& partition) const {
-  return Gather(partition, partitions_.at(partition).counted_before);
+  return Gather(partition, partitions_.at(partition).before);
 }
 
-PartitionFacts ClusterFacts::Gather(const TopicPartition& partition, const CountedReplicas& counted) const {
+PartitionFacts ClusterFacts::Gather(const TopicPartition& partition, const Replicas& replicas) const {
   using Disk = ReplicaFacts::Disk;
   PartitionFacts facts;
   facts.min_insync_replicas = static_cast<int>(parts_.judge->MinInSync(partition));
@@ -67,11 +69,13 @@ PartitionFacts ClusterFacts::Gather(const TopicPartition& partition, const Count
   for (const BrokerId id : BrokersOf(partition)) {
     Disk disk = parts_.broker(id).tampered() ? Disk::kEmpty : Disk::kIntact;
     if (outdated_.contains(id.value())) disk = Disk::kOutdated;
-    if (partitions_.at(partition).missing.contains(id)) disk = Disk::kEmpty;
+    if (replicas.missing.contains(id)) disk = Disk::kEmpty;
+    // The brokers take it for complete, as they do with an outdated member (B31).
+    const bool passes_for_complete = disk == Disk::kOutdated && replicas.eligible.contains(id);
     facts.replicas.push_back({.running = parts_.broker(id).powered(),
                               .disk = disk,
                               .in_sync = Contains(parts_.judge->states().states().at(partition).isr, id),
-                              .counted = counted.contains(id.value())});
+                              .counted = replicas.counted.contains(id.value()) || passes_for_complete});
   }
   return facts;
 }

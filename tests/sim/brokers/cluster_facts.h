@@ -41,11 +41,15 @@ class ClusterFacts {
   absl::Duration RegisteredFor(broker::BrokerId id) const;
 
  private:
-  struct Tracked {
+  struct Replicas {
     CountedReplicas counted;
-    CountedReplicas counted_before;
+    std::set<broker::BrokerId> eligible;
     // They found no directory, which a power cut before the first sync is enough for, and have not rejoined (B10).
     std::set<broker::BrokerId> missing;
+  };
+  struct Tracked {
+    Replicas now;
+    Replicas before;  // the last state
     bool led = true;
     absl::Duration leaderless_since = absl::InfiniteDuration();
     broker::LeaderEpoch epoch = broker::kNoEpoch;
@@ -55,7 +59,7 @@ class ClusterFacts {
     absl::Duration since;
   };
   void See(const broker::cluster::ZnodeChange& change);
-  PartitionFacts Gather(const TopicPartition& partition, const CountedReplicas& counted) const;
+  PartitionFacts Gather(const TopicPartition& partition, const Replicas& replicas) const;
 
   const RunParts parts_;
   absl::Duration absent_wait_;

@@ -15,8 +15,11 @@ using broker::TopicPartition;
 LossChecker::LossChecker(const RunParts& parts, const ClusterFacts* facts) : parts_(parts), facts_(*facts) {
   parts.below->Observe([this](const std::vector<cluster::ZnodeChange>& changes) {
     for (const cluster::ZnodeChange& change : changes) {
-      if (!change.data.has_value()) continue;
       const cluster::ImagePath path = cluster::ParseImagePath(change.path);
+      if (!change.data.has_value()) {
+        if (path.kind == cluster::ImagePath::Kind::kPartitionState) deleted_.insert(path.name);
+        continue;
+      }
       if (path.kind == cluster::ImagePath::Kind::kPartitionState) SeeState({path.name, path.number});
       if (path.kind == cluster::ImagePath::Kind::kLoss)
         SeeLoss(cluster::DecodeLossOrUnreadable(path.name, *change.data, change.version));
@@ -46,6 +49,7 @@ void LossChecker::SeeState(const TopicPartition& partition) {
 bool LossChecker::MayHaveLost(const std::string& kind, const TopicPartition& partition) {
   if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
   if (kind == cluster::kLeftOutLoss) return restores_;
+  if (kind == cluster::kShortLogLoss && restores_ && deleted_.contains(partition.topic)) return true;
   SeeState(partition);
   return exposed_.contains(partition) ||
          (kind == cluster::kTruncatedLoss && (restores_ || superseded_.contains(partition)));

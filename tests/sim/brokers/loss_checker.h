@@ -43,6 +43,7 @@ class LossChecker {
   std::set<broker::TopicPartition> superseded_;           // for the third
   std::map<broker::TopicPartition, std::vector<broker::BrokerId>> in_sync_;
   std::set<std::string> vanished_;
+  std::set<std::string> deleted_;  // a restore brings such a topic back without its records
   bool restores_ = false;
 };
 
