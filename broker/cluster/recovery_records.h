@@ -60,7 +60,7 @@ struct ReplicaReport {
   LeaderEpoch last_epoch = kNoEpoch;  // of the log's last batch
   int64_t end_offset = -1;            // -1: there is no log, or, with `damaged`, it cannot be read
   bool damaged = false;
-  // Only for a comparison of logs (B26).
+  // For a comparison of logs (B26). A recovery uses only the start offset.
   int64_t high_watermark = -1;  // -1: these three were not reported
   int64_t start_offset = 0;
   std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark

@@ -136,7 +136,8 @@ class RecoveryRule {
     return best;
   }
 
-  // Replicas whose logs end where the leader's does have the same records, and are in sync at once.
+  // Replicas whose logs end where the leader's does have the same records, and are in sync at once, unless they
+  // have missed a deletion.
   cluster::PartitionState StateUnder(BrokerId leader, std::vector<BrokerId> replicas, LeaderEpoch floor) const {
     const LeaderEpoch reported = std::max(newest_.epoch, logged_epoch_);
     const int64_t above = int64_t{std::max(reported, restored_epoch_).value()} + cluster::kRecoveryEpochGap;
@@ -146,7 +147,7 @@ class RecoveryRule {
     if (!Contains(replicas, leader)) replicas.push_back(leader);
     for (const BrokerId id : replicas) {
       const bool same = reports_.contains(id) && !Contains(decision_.left_out, id) && !ReportOf(id).damaged &&
-                        EndOf(id) == EndOf(leader);
+                        EndOf(id) == EndOf(leader) && ReportOf(id).start_offset >= ReportOf(leader).start_offset;
       if (id != leader && !same) continue;
       state.isr.push_back(id);
       state.registrations[id] = brokers_.at(id).registration;

@@ -53,6 +53,14 @@ TEST_F(RecoveryRuleTest, K12TheLastLeaderLeadsEvenIfAnotherLogHasALaterBatch) {
   EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1], counted [1,2]");
 }
 
+TEST_F(RecoveryRuleTest, K12AReplicaThatMissedADeletionIsNotInSync) {
+  Report(1, 7, 1, {1, 2}, 7, 65).start_offset = 56;
+  Report(2, 7, 1, {1, 2}, 7, 65).start_offset = 28;
+  EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1], counted [1,2]");
+  lines_[2].start_offset = 56;
+  EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1,2], counted [1,2]");
+}
+
 TEST_F(RecoveryRuleTest, K12APartitionThatMovedIsFollowedToItsNewReplicas) {
   Report(1, 6, 3, {3, 4}, -1, -1);
   EXPECT_EQ(Decide(), "3 is offline;4 is offline;");
