@@ -102,7 +102,8 @@ class Trial:
 
     def check_restore_point(self):
         listing = self.machine.run(f"sudo synod topic backup /mnt/b/topics --list --to-time '{self.restore_point}'")
-        check(self.restore_point in listing, f"the restore point {self.restore_point} was announced, and is lost:\n{listing}")
+        listed = self.restore_point.replace(" UTC", "Z").replace(" ", "T")
+        check(listed in listing, f"the restore point {self.restore_point} was announced, and is lost:\n{listing}")
 
     def check_moves(self):
         before, self.moves = self.moves, int(self.machine.run("sudo grep -c ': moved to' /var/log/synod/broker.log"))
