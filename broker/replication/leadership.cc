@@ -66,6 +66,7 @@ void Leadership::OnFetched(BrokerId id, int64_t czxid, int64_t offset, int64_t l
   } else if (offset >= follower.end_at_fetch) {
     follower.caught_up_at = std::max(follower.caught_up_at, follower.fetched_at);
   }
+  follower.removed = false;
   follower.synced_offset = offset;
   follower.log_start_offset = log_start_offset;
   follower.fetched_at = now;
@@ -95,7 +96,12 @@ void Leadership::OnState(const cluster::PartitionState& state) {
   if (state.version <= state_.version) return;
   // The version has moved past the one that our change expects: it is in this state, or will never be done.
   changing_.reset();
-  state_ = state;
+  SetState(state);
+}
+
+void Leadership::SetState(cluster::PartitionState state) {
+  for (auto& [id, follower] : followers_) follower.removed |= Contains(state_.isr, id) && !Contains(state.isr, id);
+  state_ = std::move(state);
   Advance();
 }
 
@@ -186,7 +192,9 @@ void Leadership::Advance() {
 
 // ---- the in-sync set ----
 
-bool Leadership::MayJoin(BrokerId id, const Follower& follower) const {
+bool Leadership::MayJoin(BrokerId id, const Follower& follower, int64_t leader_end) const {
+  // Outside the set it may truncate corrupt records, so it must fetch again. A session does not repeat an idle fetch.
+  if (follower.removed && follower.synced_offset < leader_end) return false;
   return IsReplica(id) && !Contains(assignment_.leaving, id) && RegisteredNow(id, follower.czxid) &&
          follower.synced_offset >= std::max(high_watermark_, epoch_start_);
 }
@@ -317,7 +325,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
       if (registration != state_.registrations.end()) wanted.registrations.insert(*registration);
     } else {
       auto follower = followers_.find(id);
-      if (follower == followers_.end() || !MayJoin(id, follower->second)) continue;
+      if (follower == followers_.end() || !MayJoin(id, follower->second, leader_end)) continue;
       wanted.registrations.insert(*assignment_.registered.find(id));
     }
     wanted.isr.push_back(id);
@@ -368,9 +376,8 @@ Leadership::Removal Leadership::RemovalOf(BrokerId id) const {
 
 void Leadership::OnChangeDone(int32_t expected_version, int32_t version) {
   if (!changing_.has_value() || state_.version != expected_version) return;
-  state_ = *std::exchange(changing_, std::nullopt);
-  state_.version = version;
-  Advance();
+  changing_->version = version;
+  SetState(*std::exchange(changing_, std::nullopt));
 }
 
 void Leadership::OnChangeNotDone(int32_t expected_version) {

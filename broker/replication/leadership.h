@@ -128,7 +128,9 @@ class Leadership {
     absl::Duration fetched_at = -absl::InfiniteDuration();
     int64_t end_at_fetch = INT64_MAX;
     bool serves_consumers = false;
+    bool removed = false;  // from the in-sync set, since its last fetch
   };
+  void SetState(cluster::PartitionState state);
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
   // Without this replica, and without a leader: the controller chooses among the others.
   std::optional<cluster::PartitionState> Resignation() const;
@@ -154,7 +156,7 @@ class Leadership {
   bool NoteSoleMember(cluster::PartitionState* wanted) const;
   // `earlier` is the epoch of the records that precede this leadership.
   cluster::LogPosition PositionAt(int64_t offset, LeaderEpoch earlier) const;
-  bool MayJoin(BrokerId id, const Follower& follower) const;
+  bool MayJoin(BrokerId id, const Follower& follower, int64_t leader_end) const;
   bool FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const;
   Removal ExplainRemoval(BrokerId id, int64_t leader_end, absl::Duration now) const;
   void Advance();

@@ -66,6 +66,16 @@ TEST_F(LeadershipTest, RemovalOfAFollowerThatNeverReachedTheEndNamesNoTime) {
             "; it is at offset 100 of 110 and has not reached the end of the log in this leader epoch");
 }
 
+TEST_F(LeadershipTest, AFollowerThatWasRemovedForLaggingMustFetchAgainToJoin) {
+  Leadership leadership = Lead({kLeader, kN});
+  Fetch(&leadership, kN, 100, 110);
+  ASSERT_EQ(Isr(leadership.BeginChange(110, At(40))), Ids{kLeader});
+  leadership.OnChangeDone(7, 8);
+  EXPECT_FALSE(leadership.WantsChange(110, At(41)));
+  Fetch(&leadership, kN, 100, 110, 42);
+  EXPECT_EQ(Isr(leadership.BeginChange(110, At(42))), (Ids{kLeader, kN}));
+}
+
 TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItWasCountedFor) {
   assignment_.compares_logs = true;
   assignment_.leaving = {kN};
