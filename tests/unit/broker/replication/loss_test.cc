@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -300,6 +301,24 @@ TEST_F(LossTest, B32ACorruptWriteAheadLogIsNoLossIfTheStoredPositionProvesTheLog
 TEST_F(LossTest, B32ACorruptWriteAheadLogOfAnEligibleReplicaBelowTheStoredPositionIsReported) {
   ElectAfterCorruptWal(/*stored_position=*/7);
   EXPECT_EQ(Settled(), Lines{"short-log t-0 from offset 5"});
+}
+
+TEST_F(LossTest, B10AnEligibleHeirWhoseProcessCreatedItsDirectoryIsNotLost) {
+  Create({1, 2});
+  brokers_.SetControllerAway(true);
+  brokers_.Crash(1);
+  cluster::PartitionState state = brokers_.State().value_or(cluster::PartitionState());
+  const Registration heir{0, state.registrations.at(BrokerId(2)).log_dir_id};
+  state.leader = kNoBroker;
+  for (const auto& member : {std::pair(BrokerId(1), state.registrations.at(BrokerId(1))), {BrokerId(2), heir}}) {
+    state.isr = {member.first};
+    state.registrations = {member};
+    SetState(state);
+    brokers_.Run(absl::Seconds(1));
+  }
+  brokers_.SetControllerAway(false);
+  EXPECT_EQ(Settled(), Lines{});
+  EXPECT_EQ(brokers_.State().value_or(state).leader, BrokerId(2));
 }
 
 TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {

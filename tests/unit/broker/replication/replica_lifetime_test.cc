@@ -4,7 +4,6 @@
 
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "broker/cluster/features.h"
@@ -456,24 +455,6 @@ TEST_F(ReplicaLifetimeTest, B10DirectoryThatWasNeverSyncedIsNotLost) {
   cluster_.Start(1);
   Settle();
   EXPECT_EQ(cluster_.State()->leader, BrokerId(1));
-}
-
-TEST_F(ReplicaLifetimeTest, B10AnEligibleHeirWhoseProcessCreatedItsDirectoryIsNotLost) {
-  MakeTopic({1, 2});
-  cluster_.SetControllerAway(true);
-  Stop(1);
-  cluster::PartitionState state = cluster_.State().value_or(cluster::PartitionState());
-  const Registration heir{0, state.registrations.at(BrokerId(2)).log_dir_id};
-  state.leader = kNoBroker;
-  for (const auto& member : {std::pair(BrokerId(1), state.registrations.at(BrokerId(1))), {BrokerId(2), heir}}) {
-    state.isr = {member.first};
-    state.registrations = {member};
-    Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
-    Settle();
-  }
-  cluster_.SetControllerAway(false);
-  Settle();
-  EXPECT_EQ(cluster_.State().value_or(state).leader, BrokerId(2));
 }
 
 TEST_F(ReplicaLifetimeTest, B10PartitionOfWhichNoReplicaHasRecordsStartsAnew) {
