@@ -1,14 +1,21 @@
 #!/usr/bin/env bash
 # Runs the tutorial and compares its output with the output shown on the page.
 #   scripts/tour.sh [PAGE]    default docs/tutorial.md; if the page has a section "A tour", only that is run
+#   scripts/tour.sh --installed PREFIX [PAGE]    use the installed `synod` and `synod-cluster`, as the tutorial describes for the package
+# PREFIX is a command, such as 'chroot --userspec=1000 DIR' or 'env', that runs bash with both programs on its PATH and a writable /tmp.
 # Every fenced block whose language is `console` is run in one shell, in order: a line `$ command` is typed, the
 # lines up to the next command are what it must print. `...` alone on a line stands for any lines, `<...>` inside one for any text.
-# The script starts and stops its own cluster, and touches nothing else on the machine.
+# The page runs in a temporary directory that has its own default cluster. Every cluster in that directory is stopped at the end.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 export SYNOD_TOUR_ROOT=$root
-exec python3 - "${1:-$root/docs/tutorial.md}" <<'PYTHON'
-import os, re, shutil, subprocess, sys, tempfile
+prefix=
+if [[ ${1:-} == --installed ]]; then
+  prefix=${2:?--installed needs a command prefix, such as env}
+  shift 2
+fi
+exec python3 - "${1:-$root/docs/tutorial.md}" "$prefix" <<'PYTHON'
+import os, re, shlex, signal, subprocess, sys
 
 root = os.environ["SYNOD_TOUR_ROOT"]
 text = open(sys.argv[1], encoding="utf-8").read()
@@ -40,28 +47,40 @@ def pattern(lines):
     return re.compile("".join(out) + r"\Z")
 
 
-data = tempfile.mkdtemp(prefix="synod-tour-")
-binaries = os.environ.get("SYNOD_BIN_DIR", root + "/build/release/bin")
-environment = {**os.environ, "PATH": binaries + ":" + os.environ["PATH"]}
-environment.pop("SYNOD_SERVERS", None)
+prefix = shlex.split(sys.argv[2])
+cluster = "synod-cluster" if prefix else "scripts/cluster.sh"
+binaries = os.path.abspath(os.environ.get("SYNOD_BIN_DIR", root + "/build/release/bin"))
+environment = {name: value for name, value in os.environ.items() if name not in ("SYNOD_SERVERS", "SYNOD_BIN_DIR", "XDG_STATE_HOME")}
+if prefix:
+    steps = [[command.replace("scripts/cluster.sh", cluster), lines] for command, lines in steps if not command.startswith("export PATH=")]
+
+
+def run(script, failure):
+    done = subprocess.run([*prefix, "bash", "-ec", script], capture_output=True, text=True, env=environment)
+    if done.returncode != 0:
+        sys.exit(f"tour.sh: {failure}: {done.stdout}{done.stderr}")
+    return done.stdout.strip()
+
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+scratch = run('realpath "$(mktemp -d -t synod-tour-XXXXXX)"', "cannot create a temporary directory")
+enter = f"cd {shlex.quote(scratch)} || exit; export HOME=$PWD\n"
 marker = "---- end of step ----"
-cluster = f"{root}/scripts/cluster.sh"
-failed = []
+shell, failed, passed = None, [], False
 try:
-    up = subprocess.run([cluster, "up", "--brokers", "3", "--data", data], capture_output=True, text=True, env=environment)
-    if up.returncode != 0:
-        sys.exit(f"tour.sh: the cluster did not start: {up.stdout}{up.stderr}")
-    servers = subprocess.run([cluster, "servers", "--data", data], capture_output=True, text=True, check=True, env=environment).stdout.strip()
+    if not prefix:
+        # The directory stands in for the checkout, so the commands are typed exactly as the page shows them.
+        run(f"{enter}mkdir -p scripts build/release; cp {shlex.quote(root)}/{cluster} scripts; ln -s {shlex.quote(binaries)} build/release/bin",
+            "cannot prepare the temporary directory")
+    run(f"{enter}{cluster} up --brokers 3", "the cluster did not start")
+    shell = subprocess.Popen([*prefix, "bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                             env=environment, start_new_session=True)
+    shell.stdin.write(enter)
     if not any("SYNOD_SERVERS=" in command for command, _ in steps):
-        environment["SYNOD_SERVERS"] = servers
-    shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd=root,
-                             env=environment)
+        # Another cluster may have the default ports.
+        shell.stdin.write(f"export SYNOD_SERVERS=$({cluster} servers)\n")
     for command, expected in steps:
-        # The page speaks of the default cluster; the tour has one of its own.
-        typed = command.replace("$PWD/build/release/bin", binaries)
-        typed = re.sub(r"SYNOD_SERVERS=(\$\(.*?\)|\S+)", "SYNOD_SERVERS=" + servers, typed)
-        typed = re.sub(r"scripts/cluster\.sh (\w+)", rf"scripts/cluster.sh \1 --data {data}", typed)
-        shell.stdin.write(f"{typed}\necho; echo '{marker}'\n")
+        shell.stdin.write(f"{command}\necho; echo '{marker}'\n")
         shell.stdin.flush()
         printed = []
         for line in shell.stdout:
@@ -79,12 +98,19 @@ try:
             print(f"$ {command}\n-- expected:\n" + "\n".join(expected) + f"\n-- got:\n{got}", flush=True)
     shell.stdin.close()
     shell.wait(timeout=30)
+    passed = not failed
 finally:
-    subprocess.run([cluster, "down", "--data", data], capture_output=True, env=environment)
-    if not failed:
-        shutil.rmtree(data, ignore_errors=True)
+    if shell and shell.returncode is None:
+        os.killpg(shell.pid, signal.SIGKILL)
+        shell.wait()
+    # Each cluster's directory has a file named `cluster`.
+    run(f"""{enter}shopt -s globstar dotglob; status=0
+            for file in **/cluster; do [[ ! -f $file ]] || {cluster} down --data "$(dirname "$file")" || status=1; done
+            exit $status""", f"cannot stop the clusters in {scratch}")
+    if passed:
+        run(f"rm -r {shlex.quote(scratch)}", "cannot remove the temporary directory")
     else:
-        print(f"tour.sh: the servers' logs are kept in {data}")
+        print(f"tour.sh: the servers' logs are kept in {scratch}")
 print(f"{len(steps) - len(failed)} steps printed the expected output, {len(failed)} did not")
 sys.exit(1 if failed else 0)
 PYTHON
