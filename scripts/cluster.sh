@@ -15,6 +15,7 @@
 #   scripts/cluster.sh bootstrap       [--data DIR]   print the bootstrap servers for Kafka clients
 #   scripts/cluster.sh down            [--data DIR]   stop all processes and keep the data
 # ID is a server's number, or broker-N. DIR defaults to run/default.
+# The IDs leader and follower mean the first running server that has this role now.
 # Server N listens on ports P+N (ZooKeeper clients), P+100+N (gRPC), P+200+N (quorum) and P+5900+N (admin HTTP). P+300+N is reserved as the
 # election port in zoo.cfg. Broker N listens on P+6911+N (Kafka clients; 9092 for broker 1 by default) and P+5920+N (admin HTTP).
 # A secure cluster's brokers also accept SCRAM users on P+6921+N.
@@ -108,8 +109,14 @@ member() {
   if [[ $id =~ ^broker-([0-9]+)$ ]]; then
     ((BASH_REMATCH[1] >= 1 && BASH_REMATCH[1] <= brokers)) || fail "there is no $id: the cluster has $brokers brokers"
     echo "$id"
+  elif [[ $id == leader || $id == follower ]]; then
+    local server
+    for server in $(all_servers); do
+      if running_pid "$server" >/dev/null && [[ $(describe "$server" 's["role"]') == "$id" ]]; then echo "$server"; return; fi
+    done
+    fail "no running server is a $id now; see $self status --data $data"
   else
-    [[ $id =~ ^[0-9]+$ ]] && ((id >= 1 && id <= servers)) || fail "server ID must be 1..$servers, or broker-N"
+    [[ $id =~ ^[0-9]+$ ]] && ((id >= 1 && id <= servers)) || fail "server ID must be 1..$servers, leader, follower or broker-N"
     echo "server-$id"
   fi
 }
