@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/hex.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"

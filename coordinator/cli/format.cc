@@ -33,12 +33,6 @@ bool IsNumber(const std::string& cell) {
 
 std::string ToHex(std::string_view bytes) { return absl::BytesToHexString(Sv(bytes)); }
 
-std::optional<std::string> FromHex(std::string_view hex) {
-  const auto digit = [](char c) { return absl::ascii_isxdigit(static_cast<unsigned char>(c)); };
-  if (hex.size() % 2 != 0 || !std::all_of(hex.begin(), hex.end(), digit)) return std::nullopt;
-  return absl::HexStringToBytes(Sv(hex));
-}
-
 std::string HumanBytes(uint64_t bytes) {
   constexpr const char* kUnits[] = {"B", "KiB", "MiB", "GiB", "TiB"};
   double value = static_cast<double>(bytes);

@@ -12,8 +12,6 @@
 namespace synod::cli {
 
 std::string ToHex(std::string_view bytes);
-// Nothing if `hex` is not an even number of hex digits.
-std::optional<std::string> FromHex(std::string_view hex);
 // 1536 -> "1.5 KiB".
 std::string HumanBytes(uint64_t bytes);
 // Decimal, or "0x" and hexadecimal. Zero is no session.

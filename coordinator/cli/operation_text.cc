@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/hex.h"
 #include "coordinator/base/units.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"

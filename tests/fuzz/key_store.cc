@@ -3,10 +3,10 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/strings/escaping.h"
 #include "coordinator/base/check.h"
 #include "coordinator/tls/store.h"
 #include "tests/fuzz/targets.h"
+#include "tests/support/hex.h"
 
 namespace synod::fuzz {
 
@@ -41,11 +41,10 @@ std::vector<Seed> KeyStoreSeeds() {
       std::string(88, '1');
   const std::string digest(40, '0');
   return {
-      {"jks_keys", absl::HexStringToBytes("feedfeed000000020000000100000001" + alias_and_date + sealed_key +
-                                          "00000002" + certificate + certificate + digest)},
-      {"jks_trust", absl::HexStringToBytes("feedfeed000000020000000100000002" + alias_and_date + certificate + digest)},
-      {"jks_version_1",
-       absl::HexStringToBytes("feedfeed000000010000000100000002" + alias_and_date + "000000023000" + digest)},
+      {"jks_keys", BytesOfHex("feedfeed000000020000000100000001" + alias_and_date + sealed_key + "00000002" +
+                              certificate + certificate + digest)},
+      {"jks_trust", BytesOfHex("feedfeed000000020000000100000002" + alias_and_date + certificate + digest)},
+      {"jks_version_1", BytesOfHex("feedfeed000000010000000100000002" + alias_and_date + "000000023000" + digest)},
       {"pem", "a note\r\n" + tls::EncodePem("CERTIFICATE", std::string(60, 'c')) +
                   "-----BEGIN A-----\nB: c\n\nAAAA\n-----END A-----"},
   };

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/hex.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"

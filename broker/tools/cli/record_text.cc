@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "coordinator/base/hex.h"
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/progress.h"
 
@@ -92,15 +92,15 @@ std::string RecordJson(const Record& record) {
 std::string WithEscapesReplaced(std::string_view text) {
   constexpr std::string_view kLetters = "tnr0\\";
   constexpr std::string_view kBytes("\t\n\r\0\\", 5);
-  const auto is_hex = [](char c) { return absl::ascii_isxdigit(static_cast<unsigned char>(c)); };
   std::string out;
   while (!text.empty()) {
     size_t length = 1;
     if (text.size() >= 2 && text[0] == '\\' && kLetters.find(text[1]) != std::string_view::npos) {
       out += kBytes[kLetters.find(text[1])];
       length = 2;
-    } else if (text.size() >= 4 && text.starts_with("\\x") && is_hex(text[2]) && is_hex(text[3])) {
-      out += absl::HexStringToBytes({text.data() + 2, 2});
+    } else if (const auto byte =
+                   text.size() >= 4 && text.starts_with("\\x") ? FromHex(text.substr(2, 2)) : std::nullopt) {
+      out += *byte;
       length = 4;
     } else {
       out += text[0];

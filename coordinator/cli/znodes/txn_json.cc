@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/base/hex.h"
 #include "coordinator/cli/acl_text.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/znodes/txn_text.h"

@@ -2,22 +2,18 @@
 
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/hex.h"
 
 namespace synod::http {
 namespace {
 
 std::string FormDecoded(absl::string_view text) {
-  const auto is_hex = [text](size_t i) {
-    return i < text.size() && absl::ascii_isxdigit(static_cast<unsigned char>(text[i]));
-  };
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && is_hex(i + 1) && is_hex(i + 2)) {
-      decoded += absl::HexStringToBytes(text.substr(i + 1, 2));
+    if (const auto byte = text[i] == '%' && i + 2 < text.size() ? FromHex({&text[i + 1], 2}) : std::nullopt) {
+      decoded += *byte;
       i += 2;
     } else {
       decoded += text[i] == '+' ? ' ' : text[i];

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 #include <lz4frame.h>
 
-#include "absl/strings/escaping.h"
 #include "broker/log/client_batch.h"
 #include "broker/log/compression/compression.h"
+#include "tests/support/hex.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {
@@ -77,9 +77,8 @@ TEST_F(BatchValidatorTest, B15MalformedRecordsAreRefusedInEveryCodec) {
       {"0e00000001010000", 1, "longer than its fields"},
   };
   for (const Codec codec : kAll) {
-    for (const auto& [hex, count, reason] : cases)
-      ExpectRefused(Packed(codec, absl::HexStringToBytes(hex), count), reason);
-    const ValidatedBatch accepted = Validate(Packed(codec, absl::HexStringToBytes(good)));
+    for (const auto& [hex, count, reason] : cases) ExpectRefused(Packed(codec, BytesOfHex(hex), count), reason);
+    const ValidatedBatch accepted = Validate(Packed(codec, BytesOfHex(good)));
     EXPECT_EQ(accepted.error, ErrorCode::kNone) << accepted.message;
     EXPECT_EQ(accepted.rewritten, "");
   }
@@ -117,11 +116,11 @@ TEST_F(BatchValidatorTest, B15Lz4FramesThatJavaCannotReadAreRefused) {
   ExpectRefused(Framed(Codec::kLz4, Lz4Frame(records, {.blockMode = LZ4F_blockIndependent, .dictID = 7})),
                 "dictionary");
   const std::string frame = Compress(Codec::kLz4, records);
-  ExpectRefused(Framed(Codec::kLz4, absl::HexStringToBytes("502a4d1800000000") + frame), "do not begin");
+  ExpectRefused(Framed(Codec::kLz4, BytesOfHex("502a4d1800000000") + frame), "do not begin");
   ExpectRefused(
       Framed(Codec::kLz4, Compress(Codec::kLz4, records.substr(0, 9)) + Compress(Codec::kLz4, records.substr(9))),
       "follow the end");
-  const std::string empty_block = absl::HexStringToBytes("00000080");
+  const std::string empty_block = BytesOfHex("00000080");
   ExpectRefused(Framed(Codec::kLz4, std::string(frame).insert(7, empty_block)), "empty block");
   EXPECT_EQ(Validate(Framed(Codec::kLz4, std::string(frame).insert(frame.size() - 4, empty_block))).message, "");
   const std::string with_options = Lz4Frame(records, {.blockSizeID = LZ4F_max4MB,
@@ -138,7 +137,7 @@ TEST_F(BatchValidatorTest, SnappyAndZstdFramingThatJavaCannotReadIsRefused) {
   ExpectRefused(Framed(Codec::kSnappy, snappy), "version below 1");
   // Magic, flags, window descriptor, and one raw block that holds a record of 7 bytes.
   const auto zstd = [](const std::string& window) {
-    return Framed(Codec::kZstd, absl::HexStringToBytes("28b52ffd00" + window + "390000" + "0c000000010100"));
+    return Framed(Codec::kZstd, BytesOfHex("28b52ffd00" + window + "390000" + "0c000000010100"));
   };
   EXPECT_EQ(Validate(zstd("58")).message, "");
   ExpectRefused(zstd("89"), "window");
@@ -146,9 +145,9 @@ TEST_F(BatchValidatorTest, SnappyAndZstdFramingThatJavaCannotReadIsRefused) {
 
 TEST_F(BatchValidatorTest, B15DecompressionIsBounded) {
   // A zstd frame of run-length blocks, each 4 bytes for 128 KiB.
-  std::string bomb = absl::HexStringToBytes("28b52ffd0058");
-  for (size_t size = 0; size < kMaxUnpackedBytes; size += 128 << 10) bomb += absl::HexStringToBytes("02001000");
-  bomb += absl::HexStringToBytes("03001000");
+  std::string bomb = BytesOfHex("28b52ffd0058");
+  for (size_t size = 0; size < kMaxUnpackedBytes; size += 128 << 10) bomb += BytesOfHex("02001000");
+  bomb += BytesOfHex("03001000");
   EXPECT_EQ(Validate(Framed(Codec::kZstd, bomb)).error, ErrorCode::kMessageTooLarge);
   settings_.max_decompressed_message_bytes = 1000;
   const std::string large = OneRecord(std::string(1000, 'v'));

@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "absl/strings/escaping.h"
 #include "coordinator/base/random.h"
+#include "tests/support/hex.h"
 #include "tests/support/record_headers.h"
 
 namespace synod::broker {
@@ -14,7 +14,7 @@ namespace {
 
 constexpr int64_t kTime = 1700000000000;
 
-std::string Hex(const char* text) { return absl::HexStringToBytes(text); }
+std::string Hex(const char* text) { return BytesOfHex(text); }
 
 // One record, key "k", value "hello".
 const std::string kBatchA =

@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/protocol/headers.h"
+#include "tests/support/hex.h"
 #include "tests/support/places.h"
 #include "tests/unit/broker/protocol/codecs.h"
 
@@ -22,7 +23,7 @@ TEST(Recorded, RequestsOfAllClientsAreReadToTheLastByte) {
     std::string api, hex;
     for (int version = 0; lines >> api >> version >> hex; ++requests) {
       SCOPED_TRACE(absl::StrCat(file.path().filename().string(), ": ", api, " ", version));
-      const std::string frame = absl::HexStringToBytes(hex);
+      const std::string frame = BytesOfHex(hex);
       const auto header = ParseRequestHeader(frame);
       ASSERT_TRUE(header.has_value());
       EXPECT_EQ(header->api_version, version);

@@ -3,12 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "absl/strings/escaping.h"
+#include "tests/support/hex.h"
 
 namespace synod::broker::protocol {
 namespace {
 
-std::string FromHex(std::string_view hex) { return absl::HexStringToBytes(absl::string_view(hex.data(), hex.size())); }
+std::string FromHex(std::string_view hex) { return BytesOfHex(hex); }
 
 std::string Uvarint(uint32_t value) {
   std::string out;

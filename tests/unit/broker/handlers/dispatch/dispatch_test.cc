@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "absl/strings/escaping.h"
 #include "broker/handlers/dispatch/unsupported.h"
 #include "broker/model/error_code.h"
+#include "tests/support/hex.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -129,8 +129,8 @@ TEST_F(DispatchTest, ApiVersionsAnnouncesWhatIsServedByKey) {
 }
 
 TEST_F(DispatchTest, AnUnknownVersionOfApiVersionsIsAnsweredInTheOldest) {
-  const auto outcome = AskFrame(absl::HexStringToBytes("0012000900000001ffffffffff"));
-  EXPECT_EQ((*outcome)->text, absl::HexStringToBytes("0000001000000001002300000001001200000005"));
+  const auto outcome = AskFrame(BytesOfHex("0012000900000001ffffffffff"));
+  EXPECT_EQ((*outcome)->text, BytesOfHex("0000001000000001002300000001001200000005"));
 }
 
 TEST_F(DispatchTest, ApiVersionsWantsANameFromNewClients) {

@@ -5,9 +5,9 @@
 
 #include <string>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/random.h"
+#include "tests/support/hex.h"
 
 namespace synod::broker::log {
 namespace {
@@ -42,7 +42,7 @@ TEST(Compression, BombsAreRefusedBeforeTheyGoOff) {
 TEST(Compression, BareSnappyBlocksAreRead) {  // as librdkafka sends them
   std::string out;
   // "hello": length 5, then a literal of 5 bytes.
-  ASSERT_TRUE(Decompress(Codec::kSnappy, absl::HexStringToBytes("051068656c6c6f"), 100, &out).ok());
+  ASSERT_TRUE(Decompress(Codec::kSnappy, BytesOfHex("051068656c6c6f"), 100, &out).ok());
   EXPECT_EQ(out, "hello");
 }
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/cli/stores/object_cipher.h"
 #include "coordinator/cli/stores/request_queue.h"
+#include "tests/support/hex.h"
 #include "tests/support/memory_store.h"
 #include "tests/support/temporary_file.h"
 
@@ -132,7 +133,7 @@ TEST_F(EncryptedStoreTest, SegmentsAndObjectsCannotBeMovedOrReplacedByPlaintext)
 
 TEST_F(EncryptedStoreTest, AnObjectOfVersion1StaysReadable) {
   Open(Key('a'));
-  Stored("points/a") = absl::HexStringToBytes(
+  Stored("points/a") = BytesOfHex(
       "0b663affe9cc9504f20cdef5a05edb55f31ff88d099aea8eff000102030405060708090a0b0c0d0e0f376364656430323630623132396566"
       "6309000000010000005cb6428553594e4f44454f");
   EXPECT_EQ(Read("points/a"), "version 1");
