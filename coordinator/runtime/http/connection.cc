@@ -14,7 +14,6 @@
 #include <array>
 #include <cerrno>
 #include <cstdlib>
-#include <span>
 #include <string_view>
 #include <utility>
 
@@ -182,26 +181,28 @@ bool Connection::FillBuffer() {
 
 ssize_t Connection::read(char* data, size_t size) {
   if (!trusted_ || (unread_.empty() && !FillBuffer())) return -1;
+  if (header_start_ && size > 0) {
+    *data = NextHeaderByte(&*header_start_);
+    return 1;
+  }
   size = unread_.copy(data, size);
   unread_.remove_prefix(size);
-  DisguiseRangeHeader(data, size);
   return static_cast<ssize_t>(size);
 }
 
-// Before any handler runs, httplib matches this header with std::regex, which takes about 600 bytes of stack for each
-// character. No route serves ranges, and httplib skips a line without a colon.
-void Connection::DisguiseRangeHeader(char* data, size_t size) {
+// Before any handler runs, httplib matches the Range header with std::regex, which takes about 600 bytes of stack for
+// each character. No route serves ranges, so it is renamed to "Range-".
+char Connection::NextHeaderByte(std::string* line_start) {
   constexpr std::string_view kName = "range";
-  if (!header_start_) return;
-  std::string& start = *header_start_;
-  for (char& c : std::span(data, size)) {
-    if (c == ':' && start == kName) c = '-';
-    if (c == '\n') {
-      start.clear();
-    } else if (start.size() <= kName.size()) {
-      start += absl::ascii_tolower(static_cast<unsigned char>(c));
-    }
+  const bool renames = unread_.front() == ':' && *line_start == kName;
+  const char byte = renames ? '-' : unread_.front();
+  if (!renames) unread_.remove_prefix(1);
+  if (byte == '\n') {
+    line_start->clear();
+  } else if (line_start->size() <= kName.size()) {
+    *line_start += absl::ascii_tolower(static_cast<unsigned char>(byte));
   }
+  return byte;
 }
 
 // httplib does not repeat every short write, and writes a body even if its headers have failed.

@@ -64,7 +64,7 @@ class Connection final : public httplib::Stream {
 
  private:
   bool FillBuffer();
-  void DisguiseRangeHeader(char* data, size_t size);
+  char NextHeaderByte(std::string* line_start);
   // Once false, reads and writes fail (A6).
   bool IsTrusted();
   bool Wait(int16_t events, Time deadline);

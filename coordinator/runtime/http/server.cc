@@ -1,24 +1,18 @@
 #include "coordinator/runtime/http/server.h"
 
-#include <fcntl.h>
 #include <httplib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <nlohmann/json.hpp>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/base/check.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/log.h"
+#include "coordinator/runtime/http/acceptor.h"
 #include "coordinator/runtime/http/connection.h"
 #include "coordinator/runtime/http/connection_pool.h"
 #include "coordinator/runtime/http/exchange.h"
@@ -32,80 +26,39 @@ constexpr size_t kMaxBodyBytes = 64 << 10;
 constexpr absl::Duration kMaxIdle = absl::Seconds(1);
 constexpr std::chrono::milliseconds kLinger{100};
 constexpr std::chrono::milliseconds kLingerAfterBody{5000};  // the client may still be sending a refused body
-constexpr std::chrono::milliseconds kAcceptRetryDelay{100};
-
-// Leaves the threads to ConnectionPool.
-class InlineQueue final : public httplib::TaskQueue {
- public:
-  void enqueue(std::function<void()> task) override { task(); }
-  void shutdown() override {}
-};
 
 // httplib passes its handlers nothing that leads to the connection.
 thread_local ConnectionExchange* current_exchange = nullptr;
 
-// httplib alone has a backlog of 5, accepts any number of connections that its threads have no time for, and closes
-// its port for good on most errors of accept. Its SSLServer can neither reload its certificates nor serve plaintext on
-// the same port. This class corrects all of that.
+// httplib parses, routes and answers; the connections are ours. Its public interface serves only sockets of its own,
+// with an SSLServer that can neither reload its certificates nor serve plaintext on the same port. So this class uses
+// the one function that httplib offers its subclasses for other streams, process_request.
 class Listener final : public httplib::Server {
  public:
   explicit Listener(ServerOptions options)
       : options_(std::move(options)),
         pool_(options_.max_connections, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle),
-              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {
-    new_task_queue = [] { return new InlineQueue; };
-    // The default includes SO_REUSEPORT, with which a second server would silently share the port.
-    set_socket_options([](socket_t socket) {
-      const int yes = 1;
-      setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    });
-  }
-  ~Listener() override { Close(); }
+              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {}
 
-  // Starts accepting on a thread of its own. Returns the port, or 0 if it cannot be bound.
-  uint16_t Open(const std::string& address, uint16_t port) {
-    SYNOD_CHECK(socket_ < 0);
-    const int bound = port == 0 ? bind_to_any_port(address) : bind_to_port(address, port) ? port : -1;
-    if (bound <= 0) return 0;
-    socket_ = svr_sock_.exchange(INVALID_SOCKET);
-    ::listen(socket_, SOMAXCONN);
-    thread_ = std::thread([this, bound] { AcceptUntilClosed(bound); });
-    return static_cast<uint16_t>(bound);
-  }
-
-  // Returns when all handlers have ended. Idempotent.
-  void Close() {
-    if (!thread_.joinable()) return;
-    {
-      const std::lock_guard lock(mutex_);
-      stopping_ = true;
-      ::shutdown(socket_, SHUT_RDWR);  // makes accept fail
-    }
-    wake_.notify_all();
-    pool_.Close();
-    thread_.join();
-    close(socket_);
-  }
+  // As in Acceptor.
+  uint16_t Open(const std::string& address, uint16_t port) { return acceptor_.Open(address, port); }
+  void Close() { acceptor_.Close(); }
 
  private:
-  void AcceptUntilClosed(int port) {
-    std::unique_lock lock(mutex_);
-    while (!stopping_) {
-      // Under the lock, because listen would undo the shutdown in Close.
-      svr_sock_ = ::listen(socket_, SOMAXCONN) == 0 ? fcntl(socket_, F_DUPFD_CLOEXEC, 0) : INVALID_SOCKET;
-      if (svr_sock_ != INVALID_SOCKET) {
-        lock.unlock();
-        listen_after_bind();  // closes the duplicate
-        lock.lock();
-      }
-      if (wake_.wait_for(lock, kAcceptRetryDelay, [this] { return stopping_; })) return;
-      SLOG_WARN_LIMITED("cannot accept an HTTP connection on port {}, retrying; check the limit on open files", port);
+  // httplib 0.11 asks the stream for its addresses, and 0.18 takes them as arguments.
+  template <typename Setup>
+  void ProcessRequest(Connection* connection, const Setup& setup) {
+    bool closed = false;
+    if constexpr (requires { this->process_request(*connection, true, closed, setup); }) {
+      process_request(*connection, /*close_connection=*/true, closed, setup);
+    } else {
+      std::string remote_address, local_address;
+      int remote_port = 0, local_port = 0;
+      connection->get_remote_ip_and_port(remote_address, remote_port);
+      connection->get_local_ip_and_port(local_address, local_port);
+      process_request(*connection, remote_address, remote_port, local_address, local_port, /*close_connection=*/true,
+                      closed, setup);
     }
-  }
-
-  bool process_and_close_socket(socket_t socket) override {
-    pool_.Add(socket);
-    return true;
   }
 
   bool AcceptTls(Connection* connection) const {
@@ -123,20 +76,14 @@ class Listener final : public httplib::Server {
     if (options_.tls != nullptr && !AcceptTls(connection)) return kLinger;
     ConnectionExchange exchange(connection);
     current_exchange = &exchange;
-    bool closed = false;
-    process_request(*connection, /*close_connection=*/true, closed,
-                    [&exchange](httplib::Request& request) { exchange.Begin(&request); });
+    ProcessRequest(connection, [&exchange](httplib::Request& request) { exchange.Begin(&request); });
     current_exchange = nullptr;
     return exchange.announces_body() ? kLingerAfterBody : kLinger;
   }
 
   const ServerOptions options_;
-  int socket_ = -1;  // httplib gets duplicates, so that it cannot close the port
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;  // guarded by mutex_
   ConnectionPool pool_;
-  std::thread thread_;
+  Acceptor acceptor_{&pool_};
 };
 
 // httplib applies its size limit only to Content-Length: not to chunks, decompressed data or a body without a length.

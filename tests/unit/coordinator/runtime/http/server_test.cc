@@ -7,6 +7,7 @@
 #include <netinet/tcp.h>
 #include <pthread.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
@@ -31,10 +32,10 @@ std::atomic<int> next_accept_error = 0;
 
 }  // namespace
 
-// Replaces the C library's function for this test program, httplib's calls included.
-extern "C" int accept(int socket, sockaddr* address, socklen_t* size) {
+// Replaces the C library's function for this test program.
+extern "C" int accept4(int socket, sockaddr* address, socklen_t* size, int flags) {
   const int error = next_accept_error.exchange(0);
-  if (error == 0) return accept4(socket, address, size, 0);
+  if (error == 0) return static_cast<int>(syscall(SYS_accept4, socket, address, size, flags));
   errno = error;
   return -1;
 }
