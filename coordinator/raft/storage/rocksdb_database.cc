@@ -66,6 +66,16 @@ void RemoveTrash(rocksdb::Env* env, const std::string& path) {
   }
 }
 
+// RocksDB 7 by default undoes the calls of all other callers too. RocksDB 9 has no such option.
+template <typename Db>
+rocksdb::Status UndoDisableFileDeletions(Db* db) {
+  if constexpr (requires { db->EnableFileDeletions(false); }) {
+    return db->EnableFileDeletions(/*force=*/false);
+  } else {
+    return db->EnableFileDeletions();
+  }
+}
+
 }  // namespace
 
 // Remembers the first error that RocksDB reports outside the return value of a call. Any thread.
@@ -228,7 +238,7 @@ absl::Status Database::Ingest(const std::vector<std::string>& files, ReadBack re
   // An ingest pins the inputs of a compaction that ends meanwhile, and RocksDB would keep them until the next one,
   // which may be far off. Enabling deletions makes it look for obsolete files.
   if (status.ok() && table_bytes_->TakeCompacted() && db_->DisableFileDeletions().ok())
-    db_->EnableFileDeletions(/*force=*/false).PermitUncheckedError();
+    UndoDisableFileDeletions(db_.get()).PermitUncheckedError();
   absl::Status error = FromRocks(status, "snapshot ingest");
   const BackgroundErrors::Error background = errors_->first();
   if (error.ok() || absl::IsAborted(error) || background.status.ok()) return error;
