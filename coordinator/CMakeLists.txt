@@ -84,8 +84,8 @@ synod_link_time_optimization(synod-coordinator coordinator_frontdoor_zookeeper c
   coordinator_sessions coordinator_watches coordinator_node coordinator_interfaces coordinator_consensus)
 
 # ---- cli: synod ----
-synod_library(stores cli/stores PROFILE light DEPS backup storage_files process LIBS PkgConfig::CURL PkgConfig::EXPAT OpenSSL::Crypto nlohmann_json::nlohmann_json sodium)
+synod_library(stores cli/stores PROFILE light DEPS backup storage_files process tls LIBS PkgConfig::CURL PkgConfig::EXPAT OpenSSL::Crypto nlohmann_json::nlohmann_json sodium)
 synod_library(cli cli PROFILE light OPTIMIZED ensemble/bench_worker.cc ensemble/histogram.cc
   DEPS backup_records stores mirror migration zkobserver zkdata backup statemachine roster auth storage_files process recipes client tls access proto
-  LIBS gRPC::grpc++ readline zookeeper_mt nlohmann_json::nlohmann_json)
+  LIBS gRPC::grpc++ edit zookeeper_mt nlohmann_json::nlohmann_json)
 synod_binary(synod cli DEPS broker_tools_cli broker_tools_schemas)

@@ -1,13 +1,12 @@
 #include "coordinator/cli/shell.h"
 
-#include <readline/history.h>
-#include <readline/readline.h>
+#include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <fstream>
 #include <iostream>
 
 #include "coordinator/cli/cli.h"
@@ -17,6 +16,7 @@
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/interrupts.h"
+#include "coordinator/cli/line_editor.h"
 #include "coordinator/cli/words.h"
 
 namespace synod::cli {
@@ -48,45 +48,16 @@ constexpr char kHelp[] =
     "As in zkCli.sh: deleteall, getAcl, setAcl, addauth, sync, getAllChildrenNumber, getEphemerals, listquota,\n"
     "setquota, delquota, addWatch, removewatches, config, close\n";
 
-// Readline's hooks are globals without an argument; there is one shell per process.
-Environment* completing = nullptr;
+constexpr size_t kHistoryLines = 5000;
+
+std::string TakeEvents(Environment& env) {
+  std::string text;
+  while (auto event = env.shell_events->Pop()) text += EventText(*event, env.settings.json);
+  return text;
+}
 
 void PrintEvents(Environment& env) {
-  while (auto event = env.shell_events->Pop()) env.io.out << EventText(*event, env.settings.json) << std::flush;
-}
-
-// Ctrl-C at the prompt drops the line, as in other shells; it does not end the session.
-SignalMark line_start;
-
-// Called by readline while it waits: events appear above the prompt.
-int OnIdle() {
-  if (line_start.signal() != 0) {
-    line_start = SignalMark();
-    completing->io.out << "^C\n" << std::flush;
-    rl_replace_line("", 0);
-    rl_on_new_line();
-    rl_redisplay();
-  }
-  auto event = completing->shell_events->Pop();
-  if (!event.has_value()) return 0;
-  completing->io.out << "\r\033[K" << EventText(*event, completing->settings.json) << std::flush;
-  rl_on_new_line();
-  rl_redisplay();
-  return 0;
-}
-
-// Readline knows nothing of the shell's quoting: `text` is what follows the last blank, and is only ever extended.
-char** Complete(const char* text, int, int end) {
-  rl_attempted_completion_over = 1;
-  rl_completion_append_character = '\0';
-  const LineCompletion found = CompleteLine(*completing, std::string(rl_line_buffer, static_cast<size_t>(end)));
-  if (found.choices.empty()) return nullptr;
-  // Readline's form: the common part, the choices, null; all of malloc.
-  char** out = static_cast<char**>(calloc(found.choices.size() + 2, sizeof(char*)));
-  out[0] = strdup((text + found.common).c_str());
-  if (found.choices.size() == 1) return out;
-  for (size_t i = 0; i < found.choices.size(); ++i) out[i + 1] = strdup((text + found.choices[i]).c_str());
-  return out;
+  if (const std::string text = TakeEvents(env); !text.empty()) env.io.out << text << std::flush;
 }
 
 std::string HistoryFile() {
@@ -113,10 +84,30 @@ bool RunLine(Environment& env, const std::string& line, int* code) {
   return true;
 }
 
+// One line of the file for each line that was entered, the last ones only.
+void SaveHistory(const std::string& file, const std::vector<std::string>& lines) {
+  close(open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  std::ofstream out(file);
+  for (size_t i = lines.size() - std::min(lines.size(), kHistoryLines); i < lines.size(); ++i) out << lines[i] << '\n';
+}
+
+// Also removes the passwords that the file holds, at once: the shell may never end in order.
+std::vector<std::string> LoadHistory(const std::string& file) {
+  struct stat info = {};
+  if (stat(file.c_str(), &info) != 0 || !S_ISREG(info.st_mode)) return {};
+  chmod(file.c_str(), 0600);
+  std::vector<std::string> lines;
+  std::ifstream in(file);
+  for (std::string line; std::getline(in, line);) lines.push_back(line);
+  if (std::erase_if(lines, [](const std::string& line) { return MayHoldPassword(line); }) > 0) SaveHistory(file, lines);
+  return lines;
+}
+
 // Runs what was entered at one prompt, which is several lines if they were pasted; false at `quit`.
-bool RunEntered(Environment& env, const std::string& text, int* first_failed) {
+bool RunEntered(Environment& env, const std::string& text, LineEditor* editor, std::vector<std::string>* history,
+                int* first_failed) {
   for (const std::string& line : SplitPastedLines(text)) {
-    if (!line.empty() && !MayHoldPassword(line)) add_history(line.c_str());
+    if (!line.empty() && !MayHoldPassword(line)) editor->AddToHistory(history->emplace_back(line));
     ResumeInput(env.io.in);
     int code = kExitOk;
     if (!RunLine(env, line, &code)) return false;
@@ -126,59 +117,27 @@ bool RunEntered(Environment& env, const std::string& text, int* first_failed) {
   return true;
 }
 
-// Also removes the passwords that the file holds, at once: the shell may never end in order.
-void LoadHistory(const std::string& file) {
-  struct stat info = {};
-  if (stat(file.c_str(), &info) == 0 && S_ISREG(info.st_mode)) chmod(file.c_str(), 0600);
-  read_history(file.c_str());
-  const int lines = history_length;
-  for (int i = history_length - 1; i >= 0; --i) {
-    if (MayHoldPassword(history_get(history_base + i)->line)) free_history_entry(remove_history(i));
-  }
-  if (history_length < lines) write_history(file.c_str());
-}
-
 int RunInteractive(Environment& env) {
-  completing = &env;
-  rl_readline_name = "synod";
-  rl_attempted_completion_function = &Complete;
-  rl_completer_word_break_characters = const_cast<char*>(" \t");
-  rl_event_hook = &OnIdle;
-  // In the C locale readline would take the bytes of a non-ASCII character for editing commands.
-  rl_initialize();
-  rl_variable_bind("convert-meta", "off");
-  rl_variable_bind("input-meta", "on");
-  rl_variable_bind("output-meta", "on");
   struct sigaction drop = {};
   struct sigaction before = {};
   drop.sa_handler = &Interrupts::OnSignal;
   sigaction(SIGINT, &drop, &before);
-  const std::string history = HistoryFile();
-  if (!history.empty()) LoadHistory(history);
+  const std::unique_ptr<LineEditor> editor =
+      LineEditor::Create(env.profile.name.empty() ? "synod> " : "synod (" + env.profile.name + ")> ",
+                         {.complete = [&env](const std::string& line) { return CompleteLine(env, line); },
+                          .take_notices = [&env] { return TakeEvents(env); }});
+  const std::string history_file = HistoryFile();
+  std::vector<std::string> history = LoadHistory(history_file);
+  for (const std::string& line : history) editor->AddToHistory(line);
   env.io.out << "Synod shell on " << env.settings.servers << ". Type `help` for the commands, or Ctrl-D to exit.\n";
-  const std::string prompt = env.profile.name.empty() ? "synod> " : "synod (" + env.profile.name + ")> ";
   int first_failed = kExitOk;
   for (;;) {
-    PrintEvents(env);
-    line_start = SignalMark();
-    char* line = readline(prompt.c_str());
-    if (line == nullptr) break;
-    const std::string text = line;
-    free(line);
-    // Ctrl-C and Enter may both arrive before OnIdle has dropped the line.
-    if (line_start.signal() != 0) {
-      env.Notice("interrupted; the line was not run");
-      continue;
-    }
-    if (!RunEntered(env, text, &first_failed)) break;
+    env.io.out << TakeEvents(env) << std::flush;
+    const std::optional<std::string> text = editor->Read();
+    if (!text || !RunEntered(env, *text, editor.get(), &history, &first_failed)) break;
   }
-  if (!history.empty()) {
-    write_history(history.c_str());
-    history_truncate_file(history.c_str(), 5000);
-  }
-  rl_event_hook = nullptr;
+  if (!history_file.empty()) SaveHistory(history_file, history);
   sigaction(SIGINT, &before, nullptr);
-  completing = nullptr;
   env.io.out << std::endl;
   return first_failed;
 }
