@@ -65,4 +65,4 @@ synod_library(tools_backup tools/backup PROFILE moderate DEPS link_cursor cluste
 synod_library(tools_cli tools/cli PROFILE light
   DEPS tools_backup tools_client tools_schemas protocol cluster access model coordinator_cli coordinator_stores coordinator_client coordinator_auth
        coordinator_tls
-  LIBS rdkafka)
+  LIBS rdkafka sasl2)

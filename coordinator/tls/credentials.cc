@@ -15,6 +15,7 @@
 #include "coordinator/base/text_file.h"
 #include "coordinator/tls/material.h"
 #include "coordinator/tls/store.h"
+#include "coordinator/tls/system_trust.h"
 
 namespace synod::tls {
 namespace {
@@ -164,8 +165,7 @@ absl::Status ReadAllStores(const Settings& settings, Credentials* credentials) {
     SYNOD_RETURN_IF_ERROR(AboutStore(lists, ReadRevocationLists(lists, credentials)));
   Store trust = settings.trust_store;
   if (trust.empty()) {
-    const char* chosen = std::getenv(X509_get_default_cert_file_env());
-    trust = {.key = "the system's certificate authorities", .path = chosen ? chosen : X509_get_default_cert_file()};
+    trust = {.key = "the system's certificate authorities", .path = SystemTrustFile()};
     // A server that asks for no certificates works without them.
     if (::access(trust.path.c_str(), F_OK) != 0) return absl::OkStatus();
   }

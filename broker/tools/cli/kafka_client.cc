@@ -1,19 +1,31 @@
 #include "broker/tools/cli/kafka_client.h"
 
+#include <sasl/sasl.h>
+
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "broker/tools/cli/kafka_security.h"
+#include "coordinator/base/system_tarball.h"
 
 namespace synod::cli {
 namespace {
 
 using Conf = Owned<rd_kafka_conf_t, rd_kafka_conf_destroy>;
+
+// librdkafka authenticates with Kerberos through a plugin of Cyrus SASL, which its first client loads.
+void LocateSaslPlugins() {
+  static std::once_flag once;
+  std::call_once(once, [] {
+    if (auto tarball = RunningTarball()) sasl_set_path(SASL_PATH_TYPE_PLUGIN, tarball->plugins.data());
+  });
+}
 
 }  // namespace
 
@@ -58,6 +70,7 @@ PartitionList ToList(const Offsets& offsets) {
 absl::StatusOr<std::unique_ptr<KafkaClient>> KafkaClient::Create(rd_kafka_type_t type, const BrokerConnections& brokers,
                                                                  KafkaOptions options) {
   std::unique_ptr<KafkaClient> client(new KafkaClient(std::move(options), brokers.security()));
+  LocateSaslPlugins();
   Conf conf(rd_kafka_conf_new());
   char why[512] = "";
   auto properties = client->options_.properties;

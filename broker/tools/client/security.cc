@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_tarball.h"
 #include "coordinator/runtime/auth/client_properties.h"
 #include "coordinator/runtime/auth/jaas.h"
 #include "coordinator/runtime/auth/kerberos.h"
@@ -38,7 +39,9 @@ absl::Status ReadKafkaTls(const ClientProperties& file, KafkaSecurity* out) {
         "1.3 is used";
   const std::shared_ptr<const tls::Material> material = out->tls->material();
   out->properties["ssl.endpoint.identification.algorithm"] = settings.verify_host_name ? "https" : "none";
-  if (!settings.trust_store.empty()) out->properties["ssl.ca.pem"] = material->trusted_pem();
+  // The tarball's librdkafka would look for the system's authorities only where Debian keeps them.
+  if (!settings.trust_store.empty() || (RunningTarball() && !material->trusted_pem().empty()))
+    out->properties["ssl.ca.pem"] = material->trusted_pem();
   const std::string& chain = material->certificate_chain_pem();
   if (chain.empty()) return absl::OkStatus();
   // From ssl.certificate.pem, librdkafka 2.0 would send the leaf without its intermediate certificates.

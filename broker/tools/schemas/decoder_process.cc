@@ -14,6 +14,7 @@
 
 #include "broker/tools/schemas/decoder_main.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_tarball.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/client/stream_loop.h"
 
@@ -86,7 +87,9 @@ absl::Status DecoderProcess::Start() {
   // The environment may hold credentials. /proc/self/exe is this release, even after an upgrade has replaced the file.
   std::string name = "synod-decoder", argument = kDecoderArgument, libraries = "LD_LIBRARY_PATH=";
   if (const char* const path = getenv("LD_LIBRARY_PATH")) libraries += path;
-  const std::array<char*, 3> arguments = {name.data(), argument.data(), nullptr};
+  std::vector<char*> arguments = {name.data(), argument.data(), nullptr};
+  std::optional<TarballPaths> tarball = RunningTarball();
+  if (tarball) arguments.insert(arguments.begin() + 1, tarball->program.data());
   const std::array<char*, 2> environment = {libraries.data(), nullptr};
   const int error = posix_spawn(&pid_, "/proc/self/exe", &files, &attributes, arguments.data(), environment.data());
   posix_spawnattr_destroy(&attributes);

@@ -17,6 +17,7 @@
 #include "coordinator/base/printable.h"
 #include "coordinator/base/system_clock.h"
 #include "coordinator/cli/stores/object_store.h"
+#include "coordinator/tls/system_trust.h"
 
 namespace synod::stores {
 namespace {
@@ -77,9 +78,9 @@ void SetConnectionOptions(CURL* curl, const S3Config& config) {
     curl_easy_setopt(curl, CURLOPT_PROXYUSERNAME, config.proxy_user.c_str());
     curl_easy_setopt(curl, CURLOPT_PROXYPASSWORD, config.proxy_password.Reveal().c_str());
   }
+  const std::string ca_file = config.ca_file.empty() ? tls::SystemTrustFile() : config.ca_file;
+  for (const CURLoption file : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO}) curl_easy_setopt(curl, file, ca_file.c_str());
   if (config.ca_file.empty()) return;
-  for (const CURLoption file : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO})
-    curl_easy_setopt(curl, file, config.ca_file.c_str());
   for (const CURLoption directory : {CURLOPT_CAPATH, CURLOPT_PROXY_CAPATH})
     curl_easy_setopt(curl, directory, static_cast<const char*>(nullptr));
 }

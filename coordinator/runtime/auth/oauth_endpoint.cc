@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/tls/system_trust.h"
 
 namespace synod::auth {
 namespace {
@@ -56,7 +57,9 @@ absl::StatusOr<std::string> ReadOAuthEndpoint(const OAuthEndpoint& endpoint, con
   curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
   curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, &StopEndpointRead);
   curl_easy_setopt(curl, CURLOPT_XFERINFODATA, stop);
-  if (!endpoint.ca_file.empty()) {
+  if (endpoint.ca_file.empty()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, tls::SystemTrustFile().c_str());
+  } else {
     curl_easy_setopt(curl, CURLOPT_CAINFO, endpoint.ca_file.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   }
