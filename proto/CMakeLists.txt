@@ -1,5 +1,10 @@
 # Generated code is third-party code: it gets no warnings of ours.
 file(GLOB protos CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/synod/v1/*.proto)
+if(CMAKE_CROSSCOMPILING)
+  find_program(grpc_plugin grpc_cpp_plugin REQUIRED)
+else()
+  set(grpc_plugin $<TARGET_FILE:gRPC::grpc_cpp_plugin>)
+endif()
 set(messages)
 set(stubs)
 foreach(proto ${protos})
@@ -8,7 +13,7 @@ foreach(proto ${protos})
   add_custom_command(
     OUTPUT ${base}.pb.cc ${base}.pb.h ${base}.grpc.pb.cc ${base}.grpc.pb.h
     COMMAND protobuf::protoc -I ${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${CMAKE_CURRENT_BINARY_DIR}
-            --grpc_out=${CMAKE_CURRENT_BINARY_DIR} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin> ${proto}
+            --grpc_out=${CMAKE_CURRENT_BINARY_DIR} --plugin=protoc-gen-grpc=${grpc_plugin} ${proto}
     DEPENDS ${proto})
   list(APPEND messages ${base}.pb.cc)
   list(APPEND stubs ${base}.grpc.pb.cc)

@@ -2,28 +2,29 @@
 # Installs the Debian packages that are missing, as root or through sudo. It returns quickly if all are installed.
 #   scripts/packages.sh [GROUP...]          install these groups (default: all)
 #   scripts/packages.sh --list [GROUP...]   print their packages
-# Groups: build (the three programs), packaging (scripts/package.sh), core (scripts/test.sh), tests (all suites, with the real clients and
-# servers), checks (scripts/lint.sh), fuzzers (scripts/fuzz.sh), vm (scripts/vm.sh; only if it is named).
+# Groups: build (the three programs), libraries (those of `build`), packaging (scripts/package.sh), core (scripts/test.sh), tests (all suites, with
+# the real clients and servers), checks (scripts/lint.sh), fuzzers (scripts/fuzz.sh). Only if they are named: vm (scripts/vm.sh), arm64
+# (building for it on amd64), platforms (scripts/platforms.sh).
 set -euo pipefail
 
-build=(
-  cmake ninja-build ccache g++ mold pkg-config python3 curl
+libraries=(
   # gRPC, protobuf, abseil
-  libgrpc++-dev protobuf-compiler-grpc protobuf-compiler libprotobuf-dev libabsl-dev
+  libgrpc++-dev libprotobuf-dev libabsl-dev
   # storage, network, command line, logs, metrics
   librocksdb-dev libasio-dev libcli11-dev libspdlog-dev libfmt-dev nlohmann-json3-dev prometheus-cpp-dev
   libsnappy-dev liblz4-dev libzstd-dev libsodium-dev librdkafka-dev libzookeeper-mt-dev
-  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libreadline-dev libsystemd-dev libjemalloc-dev
+  libcpp-httplib-dev libssl-dev libisal-dev libxxhash-dev zlib1g-dev libedit-dev libsystemd-dev libjemalloc-dev
   # SASL, Kerberos, tokens
-  libgsasl-dev libkrb5-dev libre2-dev libcjose-dev libcurl4-openssl-dev
+  libgsasl-dev libkrb5-dev libsasl2-dev libsasl2-modules-gssapi-mit libre2-dev libcjose-dev libcurl4-openssl-dev
   # the listings of S3
   libexpat1-dev
   # records with a schema
   libprotoc-dev libseccomp-dev
-  # the console's pages
-  esbuild
+  # gRPC's CMake files require it
+  protobuf-compiler-grpc
 )
-packaging=(debhelper dpkg-dev python3-build python3-setuptools python3-wheel python3-venv mypy-protobuf)
+build=(cmake ninja-build ccache g++ mold pkg-config python3 curl protobuf-compiler esbuild "${libraries[@]}")
+packaging=(debhelper dpkg-dev python3-build python3-setuptools python3-wheel python3-venv mypy-protobuf patchelf)
 core=(
   libgtest-dev libgmock-dev librapidcheck-dev libbenchmark-dev python3-pytest iproute2
   # stock clients
@@ -50,6 +51,8 @@ command -v npm >/dev/null || build+=(nodejs npm)
 checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
 fuzzers=(clang-19 libclang-rt-19-dev)
 vm=(qemu-system-x86 mmdebstrap e2fsprogs openssh-client git python3-kazoo python3-confluent-kafka)
+arm64=(g++-aarch64-linux-gnu)
+platforms=(debootstrap debian-archive-keyring qemu-user-static git iproute2)
 
 list=false
 [[ ${1:-} != --list ]] || { list=true; shift; }
@@ -58,13 +61,16 @@ packages=()
 for group in "$@"; do
   case "$group" in
     build) packages+=("${build[@]}") ;;
+    libraries) packages+=("${libraries[@]}") ;;
     packaging) packages+=("${packaging[@]}") ;;
     core) packages+=("${core[@]}") ;;
     tests) packages+=("${tests[@]}") ;;
     checks) packages+=("${checks[@]}") ;;
     fuzzers) packages+=("${fuzzers[@]}") ;;
     vm) packages+=("${vm[@]}") ;;
-    *) sed -n '2,6s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+    arm64) packages+=("${arm64[@]}") ;;
+    platforms) packages+=("${platforms[@]}") ;;
+    *) sed -n '2,7s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
   esac
 done
 
@@ -72,8 +78,13 @@ if $list; then
   printf '%s\n' "${packages[@]}" | sort -u
   exit 0
 fi
-if ! command -v dpkg-query >/dev/null; then
-  echo "packages.sh: this is not a Debian system; install the equivalents of: ${packages[*]}" >&2
+if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
+  cat >&2 <<'TEXT'
+packages.sh: this system has no apt, and Synod is built on Debian 12 or 13. There are two other ways to run it:
+  The container is built by Docker or podman on any system (docs/container.md):
+    docker build -f scripts/packaging/Containerfile -t synod .
+  The tarball is built by scripts/package.sh on Debian, and runs on any Linux (docs/install.md#tarball).
+TEXT
   exit 1
 fi
 

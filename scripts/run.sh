@@ -14,6 +14,7 @@ case "${1:-start}" in
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
+command -v apt-get >/dev/null || exec scripts/packages.sh build  # it names the tarball and the container
 scripts/requirements.sh build || echo "run.sh: continuing, but the build may fail." >&2
 scripts/build.sh release synod-coordinator synod-broker synod
 echo "run.sh: installed and built in $SECONDS s"

@@ -27,6 +27,8 @@ case "$mode" in
   *) sed -n '2,/^set -/s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac
 
+[[ $needs != ci ]] || export SYNOD_WERROR=ON
+
 # phase NAME COMMAND...
 phase() {
   local started=$SECONDS

@@ -24,11 +24,20 @@ if(SYNOD_CCACHE)
       CCACHE_INODECACHE=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${SYNOD_CCACHE})
 endif()
 find_program(SYNOD_MOLD mold)
-if(SYNOD_MOLD)
+if(SYNOD_MOLD AND CMAKE_CROSSCOMPILING)
+  # With -fuse-ld, a cross compiler would look for a program that is named after its target.
+  cmake_path(GET SYNOD_MOLD PARENT_PATH mold_directory)
+  add_link_options(-B${mold_directory}/../libexec/mold)
+elseif(SYNOD_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
-target_compile_options(synod_flags INTERFACE -Wall -Wextra -Werror -Werror=unused-result -Wno-missing-field-initializers
+# Each compiler and library version has warnings of its own, which must not stop a user's build.
+option(SYNOD_WERROR "Treat warnings as errors" OFF)
+if(SYNOD_WERROR)
+  set(warnings_as_errors -Werror -Werror=unused-result)
+endif()
+target_compile_options(synod_flags INTERFACE -Wall -Wextra ${warnings_as_errors} -Wno-missing-field-initializers
   -fno-omit-frame-pointer
   # gRPC adds this for some targets; a precompiled header serves only those that agree with it.
   -pthread
@@ -36,6 +45,10 @@ target_compile_options(synod_flags INTERFACE -Wall -Wextra -Werror -Werror=unuse
   -Wno-restrict -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread
   # Sources are compiled in batches, and a class of one .cc file may well have members of types that only that file knows.
   -Wno-subobject-linkage)
+# char is unsigned on arm64 by default, and the tests run where it is signed.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  target_compile_options(synod_flags INTERFACE -fsigned-char)
+endif()
 # g++ collects garbage from 128 MB on; large batches need more than this anyway.
 target_compile_options(synod_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=600000>)
 if(SYNOD_SANITIZER STREQUAL "address")
