@@ -112,7 +112,7 @@ member() {
   elif [[ $id == leader || $id == follower ]]; then
     local server
     for server in $(all_servers); do
-      if running_pid "$server" >/dev/null && [[ $(describe "$server" 's["role"]') == "$id" ]]; then echo "$server"; return; fi
+      if running_pid "$server" >/dev/null && [[ $(describe "$server" role) == "$id" ]]; then echo "$server"; return; fi
     done
     fail "no running server is a $id now; see $self status --data $data"
   else
@@ -194,6 +194,7 @@ end_members() {
 # All processes are on one host, so they share its certificate. The brokers are the user `broker` to the ensemble.
 create_certificates() {
   [[ -x $bin/synod ]] || fail "$bin/synod is missing; $missing_hint"
+  command -v curl >/dev/null || fail "--secure needs curl to see when the servers are ready; install it"
   "$bin/synod" certs "$data/tls" --host localhost,127.0.0.1 --user admin --user broker >/dev/null
 }
 
@@ -323,24 +324,29 @@ choose_base() {
 }
 
 # ---- what servers say ----
+# Only a secure cluster needs curl, because the tarball must start on a system that has little more than bash.
 admin_page() {
-  local trust=()
-  ! $secure || trust=(--cacert "$data/tls/ca.pem")
-  curl --noproxy '*' "${trust[@]}" -fsS -m 2 "$(ready_url "$1")$2" 2>/dev/null
+  local url response
+  url=$(ready_url "$1")
+  if $secure; then
+    curl --noproxy '*' --cacert "$data/tls/ca.pem" -fsS -m 2 "$url$2" 2>/dev/null
+    return
+  fi
+  response=$(
+    exec 2>/dev/null 3<>"/dev/tcp/127.0.0.1/${url##*:}" &&
+      printf 'GET %s HTTP/1.0\r\nHost: %s\r\n\r\n' "$2" "${url#*//}" >&3 &&
+      timeout 2 cat <&3
+  ) && [[ $response == "HTTP/1.1 200 "* ]] && echo "${response#*$'\r\n\r\n'}"
 }
 is_ready() { admin_page "$1" /ready >/dev/null; }
-# Fields of a member's /status, given as Python expressions over `s`, or a "-" for each if it does not answer.
+# The first value of each named field in a member's /status, or a "-" for each if it does not answer.
 describe() {
-  local member=$1
-  shift
-  admin_page "$member" /status | python3 -I -c '
-import json, sys
-fields = sys.argv[1:]
-try:
-    s = json.load(sys.stdin)
-    print(*(eval(field) for field in fields))
-except Exception:
-    print(*("-" for _ in fields))' "$@"
+  local status field values=()
+  status=$(admin_page "$1" /status) || status=
+  for field in "${@:2}"; do
+    if [[ $status =~ \"$field\":\ *\"?([[:alnum:]_-]+) ]]; then values+=("${BASH_REMATCH[1]}"); else values+=(-); fi
+  done
+  echo "${values[*]}"
 }
 
 wait_until_ready() {
@@ -362,7 +368,7 @@ print_table() {
   for ((id = 1; id <= servers; id++)); do
     role=down term=- leader=-
     if pid=$(running_pid "server-$id"); then
-      read -r role term leader < <(describe "server-$id" 's["role"]' 's["term"]' 's["leader_id"]')
+      read -r role term leader < <(describe "server-$id" role term leader_id)
       [[ $role == - ]] && role=silent
       [[ $role == leader ]] && leads=$id
     else
@@ -390,17 +396,20 @@ print_console() {
 }
 
 print_brokers() {
-  local id role leads follows controller=none pid format='%-9s %-8s %-10s %-6s %-8s %-16s %s\n'
+  local id role leads follows controller ready pid format='%-9s %-8s %-10s %-6s %-8s %-16s %s\n'
   echo
   # shellcheck disable=SC2059
   printf "$format" broker pid role leads follows clients admin
   for ((id = 1; id <= brokers; id++)); do
     role=down leads=- follows=-
     if pid=$(running_pid "broker-$id"); then
-      read -r role leads follows < <(describe "broker-$id" \
-        '"controller" if s["controller"] == s["broker"] else "broker" if s["ready"] else "not-ready"' \
-        's["partitions"]["led"]' 's["partitions"]["followed"]')
-      [[ $role == - ]] && role=silent
+      read -r controller ready leads follows < <(describe "broker-$id" controller ready led followed)
+      case "$ready:$controller" in
+        -:*) role=silent ;;
+        *:"$id") role=controller ;;
+        true:*) role=broker ;;
+        *) role=not-ready ;;
+      esac
     else
       pid=-
     fi
