@@ -54,7 +54,8 @@ def test_the_tutorial_runs_with_installed_programs(tmp_path, monkeypatch):
 def test_a_tour_that_fails_stops_the_clusters_of_the_page(tmp_path, interrupted):
     gate, page = tmp_path / "gate", tmp_path / "page.md"
     os.mkfifo(gate)
-    page.write_text(f"```console\n$ scripts/cluster.sh up --servers 1 --data run/own >/dev/null\n$ cat {gate}\nright\n" + "$ true\n" * 3 + "```\n")
+    lines = ["$ scripts/cluster.sh up --servers 1 --data run/own >/dev/null", f"$ cat {gate}", "right", *["$ true"] * 3]
+    page.write_text("\n".join(["```console", *lines, "```"]))
     with subprocess.Popen([TOUR, page], stdout=subprocess.PIPE, text=True) as tour:
         with gate.open("w") as output:
             running = servers_in(tmp_path)
