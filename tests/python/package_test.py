@@ -1,4 +1,4 @@
-"""The Python client installs in every documented way, without a compiler or protoc, and runs the manual's and the README's examples."""
+"""The Python client installs in every documented way, without a compiler or protoc, and runs the manual's examples."""
 import os
 import re
 import shutil
@@ -31,8 +31,9 @@ def test_the_generated_code_and_the_version_are_current(tmp_path):
     assert re.search(rf"project\(\w+ VERSION {re.escape(version)}\b", (ROOT / "CMakeLists.txt").read_text())
 
 
-def example_of(page):
-    example = re.search(r"```python\n(.*?)```", (ROOT / page).read_text(encoding="utf-8"), re.S)[1]
+def example_under(heading):
+    section = (ROOT / "docs/python.md").read_text(encoding="utf-8").partition(f"# {heading}\n")[2]
+    example = re.search(r"```python\n(.*?)```", section, re.S)[1]
     assert len(example.splitlines()) <= 10
     return example
 
@@ -54,7 +55,7 @@ def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
     run(sys.executable, "-m", "venv", tmp_path / "venv")
     os.symlink(shutil.which("git"), tmp_path / "venv/bin/git")
     isolated = {"cwd": tmp_path, "env": {"PATH": str(tmp_path / "venv/bin"), "HOME": str(tmp_path)}}
-    example = example_of("docs/python.md")
+    example = example_under("Znodes")
     tokens = []
     for source in (folder, f"git+file://{tmp_path}/checkout#subdirectory=coordinator/client/python", wheel, sdist):
         run("pip", "install", "--no-compile", "--no-index", "--find-links", CLIENTS / "wheels", source, **isolated)
@@ -64,8 +65,8 @@ def test_it_installs_in_every_way_and_runs_the_example(cluster, tmp_path):
     assert tokens == sorted(set(tokens))
 
 
-def test_the_lock_of_the_readme_writes_unless_a_later_holder_has(cluster, capsys):
-    example = example_of("README.md")
+def test_the_fenced_write_succeeds_unless_a_later_holder_has_written(cluster, capsys):
+    example = example_under("A fenced write")
     with synod.Client() as client:
         fences = []
         for _ in range(2):
