@@ -84,7 +84,7 @@ def start_topics(site):
 
 
 def tour(site, cleanup, directory, pages):
-    servers = site.start_ensemble(3, {**WRITE, "slowOperationMs": 50, "admin.console.kafkaChanges": "true"})
+    servers = site.start_ensemble(5, {**WRITE, "slowOperationMs": 50, "admin.console.kafkaChanges": "true"})
     browser = cleanup.enter_context(Browser())
 
     def shoot_pages(state, server):
@@ -105,10 +105,11 @@ def tour(site, cleanup, directory, pages):
             shoot(browser, directory, f"dialog-{buttons[-1].lower().replace(' ', '-')}")
 
     leader = next(server for server in servers if server.status()["role"] == "leader")
-    first, second = (server for server in servers if server is not leader)
-    leader.stop()
+    first, second, _, last = (server for server in servers if server is not leader)
     browser.open(first)
-    browser.see("is down or unreachable")
+    last.stop()
+    leader.stop()
+    browser.see("are down or unreachable")
     time.sleep(SECONDS_OF_HISTORY / 2)
     shoot(browser, directory, "election-overview")
 
