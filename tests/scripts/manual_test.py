@@ -99,18 +99,27 @@ def table_rows(text):
 
 def test_the_measurements_of_the_readme_are_those_of_the_benchmarks():
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    results = [row for page in ("docs/benchmarks.md", "docs/internals/benchmarks.md")
-               for row in table_rows((ROOT / page).read_text(encoding="utf-8"))]
+    results = table_rows((ROOT / "docs/benchmarks.md").read_text(encoding="utf-8"))
     comparisons = table_rows(readme.partition("## Performance")[2].partition("\n## ")[0])[2:]
     assert comparisons, "no comparison was found"
     assert [name for name, ours, theirs, _ in comparisons if not any({ours, theirs} <= set(row) for row in results)] == []
 
-    def times(text):
-        return set(re.findall(r"[\d,.]+ ms", text))
 
-    pauses = " ".join(" ".join(row) for row in results if row[0].startswith("Pause of writes"))
-    quoted = times(readme.partition("\n## ")[0])
-    assert quoted and quoted <= times(pauses)
+def test_the_summary_of_where_synod_is_behind_repeats_measured_results():
+    summary = (ROOT / "docs/benchmarks.md").read_text(encoding="utf-8").partition("## Where Synod is behind")[2].partition("\n## ")[0]
+    rows = table_rows((ROOT / "docs/internals/benchmarks.md").read_text(encoding="utf-8"))
+    results = [{cell.partition(" ")[0] for cell in row} for row in rows]
+    pairs = re.findall(r"(\d[\d,.]*)\D+\(\w+: ([\d,.]+)", summary)
+    assert pairs, "no comparison was found"
+    assert [pair for pair in pairs if not any(set(pair) <= row for row in results)] == []
+
+
+def test_the_pauses_of_the_readme_are_those_of_the_benchmarks():
+    table = (ROOT / "docs/benchmarks.md").read_text(encoding="utf-8").partition("## Coordinators")[2].partition("\n#")[0]
+    results = {name: figures for name, *figures in table_rows(table)}
+    theirs, ours = zip(*(results[f"Pause of writes when the leader is {fault}"] for fault in ("killed", "silent")), strict=True)
+    first_screen = (ROOT / "README.md").read_text(encoding="utf-8").partition("\n## ")[0]
+    assert re.findall(r"[\d,.]+ ms", first_screen) == [*ours, *theirs]
 
 
 def test_code_fences_close():
