@@ -4,8 +4,8 @@
 # new ones. A skip is a failure. It needs micromamba on PATH, and the whole git history.
 #   scripts/qualify.sh               every check in full; on two cores that takes most of a day
 #   scripts/qualify.sh --minutes N   the simulators, chaos campaigns and fuzzers share N minutes, not counting builds. Besides them: the
-#                                    upgrade from the last release, vm-services, 20 power cuts, the new mutants, and vm-kubernetes if the
-#                                    chart has changed
+#                                    upgrade from the last release, vm-services, 20 power cuts, the other platforms, the container, the
+#                                    new mutants, and vm-kubernetes if the chart has changed
 #   scripts/qualify.sh CHECK...      only the checks whose names begin with a CHECK; they are repeated if the product has changed
 #   scripts/qualify.sh --status      only print the table
 # The logs are in run/qualify. The exit code is 0 if all the chosen checks have passed.
@@ -75,6 +75,7 @@ else
   done
   chaos_minutes=$(share 0.2) fuzz_seconds=$(share '0.2 * 60 / 2' ${#targets[@]})
 fi
+for platform in debian-12 debian-13 tarball rates arm64; do check "platform-$platform" "scripts/platforms.sh $platform"; done
 check chaos-ensemble "env SYNOD_CORES=8 scripts/chaos.sh --minutes $chaos_minutes --seed SEED"
 check chaos-brokers "env SYNOD_CORES=8 scripts/chaos.sh --minutes $chaos_minutes --seed SEED --anomalies"
 # fuzz.sh divides its time between two jobs, so a single target gets twice the seconds.
@@ -136,7 +137,7 @@ if $run; then
   # The searches come first, because they are the most likely to change the product. Each of them needs one core.
   run_checks "$(nproc)" sim-
   run_checks "$(nproc)" fuzz-
-  run_checks 1 'tests|upgrade-|vm-|chaos-|mutants'
+  run_checks 1 'tests|upgrade-|vm-|platform-|chaos-|mutants'
 fi
 
 code=0

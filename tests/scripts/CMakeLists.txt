@@ -14,4 +14,6 @@ synod_script_test(command_reference_test COMMAND command_reference_test.py PROGR
 add_custom_target(generated_headers)
 add_dependencies(generated_headers synod_proto broker_protocol)
 synod_script_test(manual_test COMMAND manual_test.py INPUTS README.md docs coordinator broker scripts/packaging)
+synod_script_test(tour_script_test COMMAND tour_script_test.py SERVERS PROGRAMS synod-coordinator synod-broker synod
+  INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md)
 synod_script_test(qualify_test COMMAND qualify_test.py INPUTS scripts/qualify.sh)
