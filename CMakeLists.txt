@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(synod VERSION 0.5.0 LANGUAGES CXX)
+project(synod VERSION 0.6.0 LANGUAGES CXX)
 
 # A project that includes this one (FetchContent, add_subdirectory) gets the client library alone.
 option(SYNOD_BUILD_PROGRAMS "Build synod-coordinator, synod-broker and synod, not only the client library" ${PROJECT_IS_TOP_LEVEL})

@@ -62,7 +62,7 @@ TEST_F(Doors, FourLetterWordsTellOfThisServer) {
   Running server(Config());
   ASSERT_TRUE(Ready(server)) << server.status();
   EXPECT_EQ(Word(server, "ruok"), "imok");
-  EXPECT_THAT(Word(server, "srvr"), StartsWith("Zookeeper version: 3.9.3-synod-0.5.0, built on 20"));
+  EXPECT_THAT(Word(server, "srvr"), StartsWith("Zookeeper version: 3.9.3-synod-0.6.0, built on 20"));
   EXPECT_THAT(Word(server, "srvr"), HasSubstr("Mode: standalone"));
   EXPECT_THAT(Word(server, "conf"), HasSubstr(absl::StrCat("clientPort=", server.server().client_port(), "\n")));
   EXPECT_THAT(Word(server, "conf"), HasSubstr(absl::StrCat("dataDir=", directory_.path())));

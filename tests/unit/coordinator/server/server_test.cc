@@ -125,7 +125,7 @@ TEST_F(ThreeServers, OperatorsSeeTheMembersAndTheirConnections) {
   EXPECT_EQ(status.role(), "leader");
   EXPECT_EQ(status.leader_id(), status.server_id());
   EXPECT_NE(status.storage_id(), "");
-  EXPECT_EQ(status.version(), "0.5.0");
+  EXPECT_EQ(status.version(), "0.6.0");
   EXPECT_GT(status.resident_bytes(), 0u);
 }
 
