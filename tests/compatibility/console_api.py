@@ -5,17 +5,21 @@ import json
 import re
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
+from pathlib import Path
 
 import yaml
 from kazoo.client import KazooClient
 
 from tests.compatibility import stored_topics
+from tests.compatibility.cases import link, share_group
 from tests.compatibility.grpc_client import encoded
-from tests.compatibility.harness import TIMEOUT, equal, http_get
+from tests.compatibility.harness import TIMEOUT, Cluster, equal, eventually, http_get
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.kafka_members import Producer
-from tests.compatibility.web_api import GROUP, TOPIC
+from tests.compatibility.stored_znodes import synod, synod_json
+from tests.compatibility.web_api import BASE_PORT, GROUP, SETTINGS, TOPIC
 
 SINCE = (0, 2)
 PREFIX = "/api/v1"
@@ -58,12 +62,15 @@ GET /topic/records?name={TOPIC}&offset=0
 GET /topic/tail?name={TOPIC}
 GET /groups
 GET /group?name={GROUP}
+GET /group?name={urllib.parse.quote(share_group.GROUP)}
 POST /group/offsets?name={IDLE_GROUP}
 GET /traffic
 GET /transactions
 GET /acls
 GET /links
-GET /link?name=missing
+GET /link?name={link.LINK}
+GET /link?name={link.LINK}&topic={link.FOLLOWING}
+GET /link?name={link.LINK}&topic={link.PROMOTED}
 POST /broker/settings?id=1
 GET /broker/settings?id=1
 POST /topic/partitions?name=topic-{{session}}&total=2
@@ -87,7 +94,8 @@ JSON_BODIES = {
 FAILING = "GET /znode?path=/missing"
 # Recording waits until these have a value.
 FILLED = ("GET /history 200 samples[].read_p50_ms number", "GET /history 200 samples[].write_p50_ms number", "GET /load 200 paths[]",
-          "GET /load 200 clients[]", "GET /traffic 200 samples[]", "GET /transactions 200 transactions[]")
+          "GET /load 200 clients[]", "GET /traffic 200 samples[]", "GET /transactions 200 transactions[]",
+          "GET /limits 200 tenants[]", "GET /brokers 200 losses[]", "GET /link 200 faults[]", "GET /link 200 groups[]")
 # Whether these lists have entries depends on the machine's speed.
 INCIDENTAL = ("GET /slow 200 operations[]", "GET /history 200 elections[]")
 KINDS = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number", float: "number"}
@@ -164,7 +172,36 @@ def _described(cluster):
             for path, methods in spec["paths"].items() for method, operation in methods.items()}
 
 
+@contextlib.contextmanager
+def _linked(cluster):
+    """Gives the cluster a link with a following topic, a group, and a topic that was failed over, which is a loss and then a fault."""
+    def copied():
+        found, = synod_json(cluster, "link", "describe", link.LINK, "--groups")
+        return found["following"] == 2 and found["lag_complete"] and found["groups"] and not found["group_offsets"]["differing"]
+
+    source = Kafka(Cluster(Path(cluster.data) / "source", BASE_PORT + 50, 1, 1, SETTINGS))
+    record = batch([(1, b"key", b"value", [])])
+    try:
+        source.cluster.up()
+        for topic in (link.FOLLOWING, link.PROMOTED):
+            source.create_topic(topic, [[1]], {"retention.ms": "-1"})
+            source.produce(topic, 0, record)
+        source.commit(link.GROUP, link.FOLLOWING, 0, 1)
+        link.create_link(source.cluster, cluster)
+        eventually(copied, "the link has copied both topics and the group", TIMEOUT)
+        synod(cluster, "link", "failover", link.LINK, link.PROMOTED, "--execute")
+        source.produce(link.PROMOTED, 0, record)
+        yield
+    finally:
+        source.cluster.down()
+
+
 def observe(cluster, wanted):
+    with _linked(cluster):
+        return _observe(cluster, wanted)
+
+
+def _observe(cluster, wanted):
     """Charts and rates fill over seconds, so the requests are repeated until all of `wanted` has been seen, or the time is up."""
     stored_topics.join_group(Kafka(cluster), GROUP, stored_topics.assignment(TOPIC, 0))
     Kafka(cluster).commit(IDLE_GROUP, TOPIC, 0, 0)

@@ -80,6 +80,17 @@ def same(got, want, what):
         equal(got, want, what)
 
 
+def includes(got, want, what):
+    """Like same(), but a later release may have added fields to any object."""
+    def known(found, stored):
+        if isinstance(found, dict) and isinstance(stored, dict):
+            return {key: known(found[key], stored[key]) for key in stored if key in found}
+        if isinstance(found, list) and isinstance(stored, list) and len(found) == len(stored):
+            return list(map(known, found, stored))
+        return found
+    same(known(got, want), want, what)
+
+
 @contextlib.contextmanager
 def wall_clock(library, cluster, now):
     """Programs that are started within read `now` as the time. Shuts the cluster down at the end."""
@@ -109,6 +120,14 @@ class Cluster(Brokers):
 
     def server_config(self, server):
         return self.server_data(server).parent / "zoo.cfg"
+
+    def restart_server_with(self, server, settings):
+        """The last line with a key counts."""
+        self.kill(server)
+        with self.server_config(server).open("a") as file:
+            file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        self.start(server)
+        self.wait(server)
 
     def restart_broker_with(self, broker, settings):
         """For settings that name paths in the cluster's directory. The last line with a key counts."""

@@ -8,7 +8,7 @@ A case has:
     compare(test, release, cluster, expected)   checks the unpacked cluster with the current programs
     damaged(test, release, cluster, expected)   optional: damages the unpacked cluster, and shows that a check of compare() then fails
 
-The case `bucket` has neither of the last two: stored_bucket_test.py checks it.
+The cases in BUCKETS have neither of the last two: stored_bucket_test.py checks them.
 """
 import json
 import time
@@ -19,12 +19,21 @@ from tests.compatibility.cases import (
     backup,
     bucket,
     consumer_group,
+    diverged,
+    encrypted_bucket,
+    encrypted_store,
+    keeper,
     kept_topic,
+    limits,
     link,
+    link_changes,
     log_directories,
+    losses,
     maintenance,
     membership,
     migrated,
+    outage,
+    profiles,
     recovering,
     restored,
     secured,
@@ -40,7 +49,10 @@ from tests.compatibility.harness import Cluster
 CASES = {case.__name__.rpartition(".")[2]: case for case in (
     membership, restored, migrated, backup, secured, maintenance, recovering,
     transactions, consumer_group, log_directories, settings, absent_broker,
-    write_ahead_log, link, kept_topic, set_aside, topic_backup, bucket, share_group)}
+    write_ahead_log, link, kept_topic, set_aside, topic_backup, bucket,
+    share_group, limits, keeper, losses, diverged, outage, link_changes, encrypted_store, encrypted_bucket, profiles)}
+# They need Garage.
+BUCKETS = ("bucket", "encrypted_bucket")
 
 
 def record(release, name, directory, archives=None):

@@ -30,7 +30,6 @@ import sys
 from pathlib import Path
 
 from tests.compatibility import stored_cases, stored_cluster, stored_topics, stored_znodes
-from tests.compatibility.cases import bucket
 from tests.compatibility.harness import HOUR, Report, Scratch, check, equal, fails, number, releases, wall_clock
 from tests.compatibility.kafka_client import Kafka, batch
 
@@ -159,7 +158,7 @@ def main():
             with wall_clock(sys.argv[1], cluster, now):
                 scenario(named(f"{release.name} {scenario.__name__}"), release, cluster, expected, now)
     for name, case in stored_cases.CASES.items():
-        if case is bucket:  # it needs Garage; stored_bucket_test.py checks it
+        if name in stored_cases.BUCKETS:  # stored_bucket_test.py checks them
             continue
         if number(newest := releases()[-1]) < case.SINCE:
             stored_cases.record(newest, name, Path(scratch.path) / "unreleased" / name, Path(scratch.path))

@@ -1,6 +1,7 @@
 """The coordinators of a stored case: records their state, and checks that a later release opens it whole."""
 import base64
 import json
+import shutil
 
 from tests.compatibility import stored_znodes
 from tests.compatibility.harness import TIMEOUT, eventually, program, run, same
@@ -13,6 +14,17 @@ ON_DISK = ("ensemble_id", "storage_id", "snapshot_index", "last_index")
 def offline(cluster, server, *words):
     """Runs a command of synod-coordinator on a stopped server."""
     return run(program("synod-coordinator"), *words, cluster.server_config(server))
+
+
+def copy_aside(cluster, server, name):
+    """Copies the data of a stopped server to data-NAME, which is archived too."""
+    shutil.copytree(cluster.server_data(server), cluster.server_data(server).with_name(f"data-{name}"))
+
+
+def put_back(cluster, server, name):
+    """Replaces the data of a stopped server by the copy data-NAME."""
+    shutil.rmtree(cluster.server_data(server))
+    shutil.copytree(cluster.server_data(server).with_name(f"data-{name}"), cluster.server_data(server))
 
 
 def status(release, cluster, server):

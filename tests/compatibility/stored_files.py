@@ -3,7 +3,7 @@ import tarfile
 
 from tests.compatibility.harness import Cluster
 
-ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data*", "*/*.pem", "backups", "links", "expected.json")
+ARCHIVED = ("cluster", "*/zoo.cfg", "*/server.properties", "*/data*", "*/*.pem", "backups", "links", "profiles", "expected.json")
 WITH_PATHS = ("*/zoo.cfg", "*/server.properties", "*/data*/meta.properties")
 PLACEHOLDER = "@CLUSTER@"
 

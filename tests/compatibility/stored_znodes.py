@@ -41,6 +41,13 @@ def synod_json(cluster, *words):
     return [json.loads(line) for line in synod(cluster, "--json", *words).splitlines() if line.startswith("{")]
 
 
+def synod_refuses(cluster, mention, *words):
+    """A command of the super user must fail, and its output must contain `mention`."""
+    done = attempt(*synod_command(cluster, *words))
+    check(done.returncode != 0 and mention in done.stdout,
+          f"synod {words[0]} exited with {done.returncode}, but must fail and mention {mention!r}:\n{done.stdout}")
+
+
 def take_snapshots(release, cluster, servers):
     for server in servers:
         with connect(release, cluster, server) as connection:

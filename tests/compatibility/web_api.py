@@ -5,19 +5,25 @@ import re
 
 from kazoo.client import KazooClient
 
-from tests.compatibility.harness import TIMEOUT, Cluster, eventually, four_letters, http_get
+from tests.compatibility.cases import share_group
+from tests.compatibility.harness import TIMEOUT, Cluster, equal, eventually, four_letters, http_get
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.kafka_members import LASTING_MEMBERS, Member, Producer
+from tests.compatibility.stored_znodes import SUPER, digest, synod
 
 BASE_PORT = 12600
 TOPIC, GROUP = "sample", "group"
+SETTINGS = {"preAllocSize": 1024, "diskReserveMb": 1, "DigestAuthenticationProvider.superDigest": digest(SUPER)}
+# The Python programs of the releases rely on this limit.
+LIMIT = ("digest:limited", "--ephemerals", 1)
 
 
 @contextlib.contextmanager
 def loaded_cluster(directory):
-    """Some metrics appear with the first request, partition, group or transaction."""
-    cluster = Cluster(directory, BASE_PORT, brokers=1, settings={"preAllocSize": 1024, "diskReserveMb": 1},
-                      broker_settings={"group.initial.rebalance.delay.ms": 0, **LASTING_MEMBERS})
+    """Some metrics appear with the first request, partition, group, transaction or limit."""
+    cluster = Cluster(directory, BASE_PORT, brokers=1, settings=SETTINGS,
+                      broker_settings={"group.initial.rebalance.delay.ms": 0, **LASTING_MEMBERS, **share_group.LASTING_MEMBERS,
+                                       "synod.link.sync.interval.ms": 200})
     try:
         cluster.up()
         client = KazooClient(cluster.hosts())
@@ -37,6 +43,8 @@ def loaded_cluster(directory):
             producer.end(commit)
         producer.send("transactional", 0, "open")
         Member(kafka, "consumers", "member").join(subscribed_topic_names=["transactional"])
+        share_group.fill(cluster)
+        synod(cluster, "limit", "set", *LIMIT)
         yield cluster
     finally:
         cluster.down()
@@ -79,6 +87,18 @@ def parse_metrics(server, page):
     for name, labels in re.findall(r"^([\w:]+)(\{.*\})? ", page, re.M):
         found |= {f"{server} {name}", *(f"{server} {name} label {label}" for label in re.findall(r'[{,](\w+)="', labels))}
     return found
+
+
+def named_metrics(cluster, prefix):
+    """Those of the first coordinator that begin with `prefix`. It is for stored cases, in which metrics appear that no other load has."""
+    def named():
+        return sorted(entry for entry in parse_metrics("coordinator", http_get(cluster.admin_port(1), "/metrics")[1])
+                      if entry.startswith(f"coordinator {prefix}"))
+    return eventually(named, f"the coordinator has metrics named {prefix}*", TIMEOUT)
+
+
+def check_named_metrics(cluster, prefix, stored):
+    equal(set(stored) - set(named_metrics(cluster, prefix)), set(), "missing metrics")
 
 
 def observe_metrics(cluster):

@@ -57,12 +57,13 @@ def _write_archive(release, cluster, store):
     return points
 
 
-def write(release, cluster):
+def write(release, cluster, *options):
+    """Both backups get the `options`."""
     directory = Path(cluster.data)
     with empty_bucket(directory) as (garage, store):
-        expected = {"topic_points": topic_backup.write_points(cluster, *store("prod"))}
+        expected = {"topic_points": topic_backup.write_points(cluster, *store("prod"), *options)}
         cluster.kill_broker(1, "TERM")
-        expected["ensemble_points"] = _write_archive(release, cluster, store("prod"))
+        expected["ensemble_points"] = _write_archive(release, cluster, (*store("prod"), *options))
         found = keys(garage)
         for key in found:
             garage.curl(f"/{key}", "--create-dirs", "--output", directory / OBJECTS / key)

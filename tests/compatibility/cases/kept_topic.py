@@ -1,11 +1,11 @@
 """Two deleted topics whose files are kept (B30). The name of one is in use again, and the undelete of the other was interrupted.
 
-Both must return with their records at their offsets, and with their settings.
+Both must return with their records at their offsets, and with their settings. From release 0.5 on, a group's offsets return too.
 """
 import subprocess
 from pathlib import Path
 
-from tests.compatibility import stored_ensemble, stored_topics
+from tests.compatibility import harness, stored_ensemble, stored_topics
 from tests.compatibility.harness import TIMEOUT, check, equal, eventually, fails, same
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.stored_znodes import synod, synod_command, synod_json
@@ -18,6 +18,8 @@ BROKER_SETTINGS = {**stored_topics.BROKER_SETTINGS, "synod.deleted.topic.retenti
 REUSED, INTERRUPTED = "orders", "payments"
 NEW_NAMES = {REUSED: "orders-old", INTERRUPTED: "payments-old"}
 REPLICAS, TOPIC_SETTINGS = [[1], [1]], {**stored_topics.KEEP, "max.message.bytes": "123456"}
+KEPT_OFFSETS_SINCE = (0, 5)
+GROUP, OFFSETS = "billing", [[3, "metadata ü"], [1, ""]]
 
 
 def _fill(kafka, topic, text):
@@ -49,8 +51,12 @@ def _interrupt_undelete(release, cluster):
 def write(release, cluster):
     kafka = Kafka(cluster)
     topics = {NEW_NAMES[topic]: _fill(kafka, topic, topic) for topic in NEW_NAMES}
+    for partition, offset in enumerate(OFFSETS):
+        kafka.commit(GROUP, REUSED, partition, *offset)
     for topic in NEW_NAMES:
         synod(cluster, "topic", "delete", topic)
+    eventually(lambda: not any(path.endswith(f"/offsets/{REUSED}") for path in stored_ensemble.tree(release, cluster, "/consumers")),
+               "the offsets have left the group", TIMEOUT)
     eventually(lambda: sum(path.startswith("/synod/quarantine/1/") for path in stored_ensemble.tree(release, cluster, "/synod")) == 2,
                "the broker reports both topics", TIMEOUT)
     topics[REUSED] = _fill(kafka, REUSED, "created again")
@@ -75,10 +81,25 @@ def _check_undelete(cluster, expected, topic, *options):
     stored_topics.check_topic(kafka, name, expected["topics"][name])
 
 
+def _check_offsets(cluster):
+    want = {f"{NEW_NAMES[REUSED]}-{partition}": offset for partition, offset in enumerate(OFFSETS)}
+    equal(Kafka(cluster).offsets(GROUP), want, "offsets of the undeleted topic")
+
+
 def compare(test, release, cluster, expected):
-    if stored_ensemble.opens(test, release, cluster, expected) and test("the broker starts", cluster.start_brokers):
+    if not stored_ensemble.opens(test, release, cluster, expected):
+        return
+    # The list was recorded while the broker was stopped, and only release 0.4 counted the replicas of a stopped broker.
+    counts_stopped = harness.number(release) == SINCE
+    if not counts_stopped:
         test("the kept topics are listed", _check_listed, cluster, expected)
-        test("one is undeleted under another name", _check_undelete, cluster, expected, REUSED, "--as", NEW_NAMES[REUSED])
+    if test("the broker starts", cluster.start_brokers):
+        if counts_stopped:
+            test("the kept topics are listed", _check_listed, cluster, expected)
+        groups = ["--groups"] if harness.number(release) >= KEPT_OFFSETS_SINCE else []
+        test("one is undeleted under another name", _check_undelete, cluster, expected, REUSED, "--as", NEW_NAMES[REUSED], *groups)
+        if groups:
+            test("its group has its offsets again", _check_offsets, cluster)
         test("the interrupted undelete goes on under its stored name", _check_undelete, cluster, expected, INTERRUPTED)
         test("the topic that took the name is unchanged", stored_topics.check_topic, Kafka(cluster), REUSED, expected["topics"][REUSED])
 

@@ -61,13 +61,16 @@ def _wait_for_offset(source, copy, offset):
     eventually(lambda: copy.offsets(GROUP) == {f"{FOLLOWING}-0": [offset, "metadata"]}, f"offset {offset} is copied", TIMEOUT)
 
 
-def _create_link(source, cluster):
+def create_link(source, cluster, *options):
+    """Returns the file with the source's address."""
     file = Path(cluster.data) / "links" / f"{LINK}.properties"
     file.parent.mkdir()
     file.touch(0o600)
     file.write_text(f"bootstrap.servers={source.bootstrap()}\n")
     cluster.restart_broker_with(1, {"synod.link.config.dir": file.parent})
-    synod(cluster, "link", "create", LINK, "--source-config", file, "--topics", "shop-.*", "--groups", "bill.*", "--throttle", "50M")
+    synod(cluster, "link", "create", LINK, "--source-config", file, "--topics", "shop-.*", "--groups", "bill.*", "--throttle", "50M",
+          *options)
+    return file
 
 
 def _fill(release, source, copy):
@@ -78,7 +81,7 @@ def _fill(release, source, copy):
     copy.new_producer()
     with connect(release, copy.cluster, 1) as connection:
         connection.do(set_data={"path": "/latest_producer_id_block", "version": -1, **node_data(OLD_BLOCK)})
-    _create_link(source.cluster, copy.cluster)
+    create_link(source.cluster, copy.cluster)
     copy.new_producer()  # the restarted broker takes the next block
     for topic in (FOLLOWING, PROMOTED):
         _wait_for_copy(source, copy, topic)

@@ -1,8 +1,12 @@
-"""An ensemble that was restored from a backup: a lineage in the hard state, zxids above the floor, and counters raised by the gap."""
+"""An ensemble that was restored from a backup: a lineage in the hard state, zxids above the floor, and counters raised by the gap.
+
+From release 0.5 on, the restore is listed as an accepted loss.
+"""
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble, stored_znodes
-from tests.compatibility.harness import check
+from tests.compatibility.cases import losses
+from tests.compatibility.harness import check, equal, number
 from tests.compatibility.stored_znodes import IN_LOG, IN_SNAPSHOT, OWNER, connect, synod
 
 SINCE = (0, 2)
@@ -25,7 +29,8 @@ def write(release, cluster):
     cluster.start_servers()
     with connect(release, cluster, 1, OWNER) as owner:
         next_sequential[IN_LOG] = stored_znodes.write_nodes(owner, IN_LOG)
-    expected = stored_ensemble.freeze(release, cluster)
+    expected = {"losses": losses.listed(cluster), **stored_ensemble.freeze(release, cluster)}
+    equal([loss["kind"] for loss in expected["losses"]], ["restore"], "kinds of losses")
     for found in expected["servers"].values():
         check(found["lineage_id"] == original != found["ensemble_id"] and found["history_floor"], f"not a restored server: {found}")
     return {"next_sequential": next_sequential, **expected}
@@ -41,5 +46,7 @@ def _check_zxids(release, cluster, expected):
 
 def compare(test, release, cluster, expected):
     if stored_ensemble.opens(test, release, cluster, expected):
+        if number(release) >= losses.SINCE:
+            test("the restore is listed as a loss", losses.check_listed, cluster, expected)
         test("zxids continue above the floor", _check_zxids, release, cluster, expected)
         test("counters, quotas and ACLs act", stored_znodes.check_rules, release, cluster, expected)

@@ -1,6 +1,7 @@
 """A broker with SCRAM users, Kafka ACLs and quotas. Its plaintext listener belongs to the super user ANONYMOUS.
 
 From release 0.3 on it also has an ACL znode of version 2, and from 0.4 on a group that names the principal that created it.
+From 0.5 on it has an ACL with an address range.
 """
 import json
 from pathlib import Path
@@ -30,6 +31,8 @@ SLASHES_SINCE = (0, 3)
 SLASHES = (f"Allow {ALICE} Describe Group team/*", f"Deny {ALICE} Describe Group team/secret")
 PRINCIPAL_SINCE = (0, 4)
 GROUP = "billing"
+RANGES_SINCE = (0, 5)
+RANGES = {"near": "127.0.0.0/8", "far": "192.0.2.0/24"}
 DENIED = {kafka_requests.DENIALS["Topic"]}
 
 
@@ -72,6 +75,9 @@ def write(release, cluster):
     # The broker answers CreateAcls when it has seen that change, and so all earlier ones.
     described = _described()
     equal({name: len(found) for name, found in described.items()}, {"acls": 8, "quotas": 4, "users": 2}, "entries")
+    if number(release) >= RANGES_SINCE:
+        for group, hosts in RANGES.items():
+            kafka_requests.grant(admin, f"Allow {ALICE} Describe Group {group}", host=hosts)
     if number(release) >= PRINCIPAL_SINCE:
         kafka_requests.grant(admin, f"Allow {ALICE} Read Topic orders")
         described = _described()
@@ -131,10 +137,10 @@ def _check_acls(cluster):
               {topic: DENIED if topic in denied else set() for topic in TOPICS}, f"errors of {user}")
 
 
-def _check_slashes():
+def _check_denied_groups(groups, want):
     def denied(group):
         return kafka_requests.DENIALS["Group"] in kafka_wire.errors(_ask(ALICE, "FindCoordinator", 2, {"key": group}))
-    equal([group for group in ("team/a", "team/secret", "teams") if denied(group)], ["team/secret", "teams"], "denied groups")
+    equal([group for group in groups if denied(group)], want, "denied groups")
 
 
 def _check_quotas():
@@ -148,7 +154,10 @@ def compare(test, release, cluster, expected):
         test("SCRAM users log in with their password alone", _check_logins, expected)
         test("ACLs allow and deny", _check_acls, cluster)
         if number(release) >= SLASHES_SINCE:
-            test("ACLs on names with a slash allow and deny", _check_slashes)
+            test("ACLs on names with a slash allow and deny", _check_denied_groups, ("team/a", "team/secret", "teams"),
+                 ["team/secret", "teams"])
+        if number(release) >= RANGES_SINCE:
+            test("an ACL allows only its address range", _check_denied_groups, RANGES, ["far"])
         if number(release) >= PRINCIPAL_SINCE:
             test("a group keeps its offset and its principal", _check_principal, release, cluster)
         test("quotas throttle", _check_quotas)

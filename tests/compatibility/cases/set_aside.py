@@ -3,11 +3,13 @@
 Broker 1 has two copies of truncated records of `early` in quarantine: one is adopted, and the other must expire by its stored time.
 Broker 2 then led alone (B26) and stopped. `late` got an unclean election without it, so it must set its last record aside when it
 returns. `early` got none, and waits for it with the znodes of a comparison of logs.
+From release 0.5 on, the elections are listed as losses, with their partitions and offsets.
 """
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble, stored_topics
-from tests.compatibility.harness import TIMEOUT, check, equal, eventually, fails, same
+from tests.compatibility.cases import losses
+from tests.compatibility.harness import TIMEOUT, check, equal, eventually, fails, number, same
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.stored_znodes import synod, synod_json
 
@@ -71,7 +73,9 @@ def write(release, cluster):
     records[LATE] = [first.read(LATE, 0)]
     eventually(lambda: f"/synod/reports/1/{EARLY}" in stored_ensemble.tree(release, cluster, "/synod"), "broker 1 reports its log", TIMEOUT)
     cluster.kill_broker(1, "TERM")
-    expected = {"records": records, "set_aside": set_aside, "copies": _copies(cluster), **stored_ensemble.freeze(release, cluster)}
+    expected = {"records": records, "set_aside": set_aside, "copies": _copies(cluster), "losses": losses.listed(cluster),
+                **stored_ensemble.freeze(release, cluster)}
+    check(any(loss["partitions"] for loss in expected["losses"]), f"no loss names a partition: {expected['losses']}")
     for topic, members in ((EARLY, {"unclean_epoch", "alone_epoch", "alone_offset"}), (LATE, {"unclean_epoch"})):
         state = stored_ensemble.json_of(expected["znodes"][f"/brokers/topics/{topic}/partitions/0/state"])
         check(members <= state.keys(), f"the state of {topic}-0 lacks some of {members}: {state}")
@@ -102,6 +106,8 @@ def compare(test, release, cluster, expected):
     if not stored_ensemble.opens(test, release, cluster, expected):
         return
     test("the copies are listed", lambda: equal(_copies(cluster), expected["copies"], "quarantined topics"))
+    if number(release) >= losses.SINCE:
+        test("the losses are listed", losses.check_listed, cluster, expected)
     if test("the brokers start", cluster.start_brokers):
         kafka = Kafka(cluster)
         test("both topics have their last leader's records", _check_topics, kafka, expected)

@@ -1,6 +1,6 @@
 """A share group with a member, its own settings, and records in every state: accepted, rejected, released, on loan and not yet lent."""
 from tests.compatibility import stored_ensemble, stored_topics
-from tests.compatibility.harness import TIMEOUT, equal, eventually, same
+from tests.compatibility.harness import TIMEOUT, equal, eventually, fails, program, run, same
 from tests.compatibility.kafka_client import GROUP_KEY, Kafka, batch
 from tests.compatibility.stored_znodes import synod
 from tests.harness import kafka_wire
@@ -9,10 +9,11 @@ from tests.harness.kafka_requests import ACCEPT, REJECT, RELEASE, share_request
 SINCE = (0, 5)
 SERVERS, BROKERS = 1, 1
 SETTINGS = {}
-BROKER_SETTINGS = {**stored_topics.BROKER_SETTINGS, "group.share.session.timeout.ms": 1_800_000,
-                   "group.share.max.session.timeout.ms": 1_800_000}
+LASTING_MEMBERS = {"group.share.session.timeout.ms": 1_800_000, "group.share.max.session.timeout.ms": 1_800_000}
+BROKER_SETTINGS = {**stored_topics.BROKER_SETTINGS, **LASTING_MEMBERS}
 TOPIC, GROUP, RECORDS = "jobs", "workers/ü", 8
 MEMBER = {"group_id": GROUP, "member_id": "m"}
+NEXT_DELIVERIES = {1: 2, 4: 2, 5: 1, 6: 1, 7: 1}
 
 
 def _described(kafka):
@@ -33,12 +34,13 @@ def _borrow(cluster, topic_id, count):
     return worker, eventually(fetch, "records are lent", TIMEOUT)
 
 
-def write(release, cluster):
+def fill(cluster):
+    """Returns (the connection that holds the last lock; what to expect)."""
     kafka = Kafka(cluster)
     kafka.create_topic(TOPIC, [[1]], {"retention.ms": "-1"})
     for number in range(RECORDS):
         kafka.produce(TOPIC, 0, batch([(1, None, b"job %d" % number, [])]))
-    synod(cluster, "--brokers", cluster.bootstrap(), "group", "config", GROUP, "--config", "share.auto.offset.reset=earliest")
+    run(program("synod"), "--brokers", cluster.bootstrap(), "group", "config", GROUP, "--config", "share.auto.offset.reset=earliest")
     joined = kafka.ask_coordinator(GROUP_KEY, GROUP, "ShareGroupHeartbeat", 1, **MEMBER, subscribed_topic_names=[TOPIC])
     topic_id = joined["assignment"]["topic_partitions"][0]["topic_id"]
     worker, lent = _borrow(cluster, topic_id, 6)
@@ -47,19 +49,36 @@ def write(release, cluster):
     equal(kafka_wire.errors(worker.ask("ShareAcknowledge", 2, **outcomes)), set(), "error codes of the acknowledgements")
     group = _described(kafka)
     equal(group, {"members": [["m", [TOPIC]]], "start_offsets": [[TOPIC, 1]]}, "the group")
-    cluster.kill_broker(1, "KILL")
-    return {"group": group, "topic_id": topic_id.hex(), "epoch": joined["member_epoch"], **stored_ensemble.freeze(release, cluster)}
+    return worker, {"group": group, "topic_id": topic_id.hex(), "epoch": joined["member_epoch"]}
 
 
-def _check_deliveries(cluster, expected):
+def write(release, cluster):
+    worker, expected = fill(cluster)
+    with worker.socket, worker.file:
+        cluster.kill_broker(1, "KILL")
+    return {**expected, **stored_ensemble.freeze(release, cluster)}
+
+
+def check_member(kafka, expected):
+    kafka.ask_coordinator(GROUP_KEY, GROUP, "ShareGroupHeartbeat", 1, **MEMBER, member_epoch=expected["epoch"])
+
+
+def check_deliveries(cluster, expected, want):
     _, lent = _borrow(cluster, bytes.fromhex(expected["topic_id"]), RECORDS)
-    equal(lent, {1: 2, 4: 2, 5: 1, 6: 1, 7: 1}, "offsets and their delivery counts")
+    equal(lent, want, "offsets and their delivery counts")
 
 
 def compare(test, release, cluster, expected):
     if stored_ensemble.opens(test, release, cluster, expected) and test("the broker starts", cluster.start_brokers):
         kafka = Kafka(cluster)
         test("the group has its member and its start offset", lambda: same(_described(kafka), expected["group"], "group"))
-        test("its member need not join again",
-             lambda: kafka.ask_coordinator(GROUP_KEY, GROUP, "ShareGroupHeartbeat", 1, **MEMBER, member_epoch=expected["epoch"]))
-        test("only unfinished records are lent, and ended deliveries count", _check_deliveries, cluster, expected)
+        test("its member need not join again", check_member, kafka, expected)
+        test("only unfinished records are lent, and ended deliveries count", check_deliveries, cluster, expected, NEXT_DELIVERIES)
+
+
+def damaged(test, release, cluster, expected):
+    if test("the ensemble starts", cluster.start_servers):
+        progress, = (path for path in expected["znodes"] if path.startswith("/synod/shares/") and path.count("/") == 7)
+        synod(cluster, "delete", progress)
+        if test("the broker starts", cluster.start_brokers):
+            test("lost progress is noticed", fails, "delivery counts", check_deliveries, cluster, expected, NEXT_DELIVERIES)
