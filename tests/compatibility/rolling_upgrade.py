@@ -12,6 +12,7 @@ membership change must succeed. At the end every acknowledged write must exist e
                     and partitions. A broker can be rolled back after a clean shutdown
     from 0.3        the old broker refuses a directory after a crash, because it cannot replay the write-ahead log
     from 0.4 on     a broker can also be rolled back after a crash, and upgraded again after another
+    from 0.5 on     a share group keeps its member and its progress, and a tenant keeps its limit
 """
 import argparse
 import contextlib
@@ -21,7 +22,9 @@ import signal
 import sys
 from pathlib import Path
 
+from tests.compatibility import upgrade_shares_and_limits as shares_and_limits
 from tests.compatibility import upgrade_transactions as transactions
+from tests.compatibility.cases import share_group
 from tests.compatibility.grpc_client import Server
 from tests.compatibility.harness import HERE, TIMEOUT, Cluster, Report, Scratch, check, equal, eventually, number
 from tests.compatibility.kafka_client import Kafka
@@ -99,7 +102,9 @@ def check_digests(release, cluster):
 
 
 def roll(report, release, directory, given):
-    cluster = Cluster(directory, given.base_port, settings={"reconfigEnabled": "true"}, broker_settings=LASTING_MEMBERS)
+    has_shares = number(release) >= shares_and_limits.SINCE
+    cluster = Cluster(directory, given.base_port, settings={"reconfigEnabled": "true"},
+                      broker_settings={**LASTING_MEMBERS, **(share_group.LASTING_MEMBERS if has_shares else {})})
     old, new = given.old.resolve(), given.new.resolve()
     with contextlib.ExitStack() as cleanup:
         cleanup.callback(cluster.down)
@@ -112,6 +117,7 @@ def roll(report, release, directory, given):
             cleanup.callback(clients[-1].close)
         wait_for_progress(clients)
         open_work = None if release.name in RELEASES_WITHOUT_TRANSACTIONS else transactions.OpenWork(cluster)
+        shares = shares_and_limits.write(cluster) if has_shares else None
         os.environ["SYNOD_BIN_DIR"] = str(new)
         # The leader goes second: an old leader serves a new follower, and then old and new servers elect one together.
         leader = cluster.leader()
@@ -144,6 +150,9 @@ def roll(report, release, directory, given):
                        cluster, 2, old)
         report.run("the upgrade alone does not raise the state-machine version", check_version, release, cluster, 1)
         report.run("a coordinator can still be rolled back", roll_back, cluster, f"server-{last}", old, new, clients)
+        if shares:
+            report.run("the share group has its member and its progress", shares_and_limits.check_share_group, cluster, shares)
+            report.run("the tenant has its limit", shares_and_limits.check_limit, cluster)
         report.run("a large multi raises the version and is applied", check_large_multi_raises_version, release, cluster)
         report.run("the membership can be changed", check_change_works, cluster)
         report.run("Keeper's writes need every server only once", check_keeper_writes_need_every_server_once, release, cluster)
