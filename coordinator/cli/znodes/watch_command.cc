@@ -195,7 +195,7 @@ int WatchFromCursor(Environment& env, const WatchOptions& o, std::optional<Curso
   options->recursive = o.recursive;
   options->with_data = o.data;
   std::optional<Cursor> until;
-  for (auto [text, out] : {std::make_pair(&o.from, &options->after), std::make_pair(&o.until, &until)}) {
+  for (const auto& [text, out] : {std::pair(&o.from, &options->after), std::pair(&o.until, &until)}) {
     if (text->empty()) continue;
     auto cursor = Cursor::Parse(*text);
     if (!cursor.ok()) return env.UsageError("expected a cursor as printed by `synod watch`, got " + *text);

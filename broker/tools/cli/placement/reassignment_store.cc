@@ -36,7 +36,7 @@ absl::Status UnreadableZnode(const std::string& path) {
 }
 
 // Null if `json` is not an object or lacks the member.
-const JsonValue& ZnodeMember(const JsonValue& json, const std::string& name) {
+const JsonValue& ZnodeMember(const JsonValue& json, const char* name) {
   static const auto* const kNull = new JsonValue();
   const auto found = json.find(name);
   return found == json.end() ? *kNull : *found;
