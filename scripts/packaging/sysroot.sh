@@ -34,4 +34,7 @@ done
 find "$sysroot" -type l -lname '/*' -print0 | while IFS= read -rd '' link; do
   ln -sfnr "$sysroot$(readlink "$link")" "$link"
 done
+# So would the absolute paths in some CMake packages.
+# shellcheck disable=SC2016  # the variable is CMake's
+find "$sysroot"/usr/lib/*/cmake -name '*.cmake' -exec sed -i 's|\([";]\)/usr\([/"]\)|\1${CMAKE_SYSROOT}/usr\2|g' {} +
 echo "$wanted" >"$sysroot/packages"
