@@ -1,4 +1,4 @@
-# `cmake --install`, with the components `programs` and `development`. The target `installable` builds all that it needs.
+# `cmake --install`, with the components `programs`, `development` and `container`. The target `installable` builds all that it needs.
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
@@ -93,3 +93,10 @@ endif()
 add_dependencies(installable synod_manuals)
 install(FILES ${manuals} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT programs)
 install(FILES ${completions} DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT programs)
+
+# ---- container ----
+set(container ${CMAKE_INSTALL_DATADIR}/synod/container)
+install(DIRECTORY ${templates}/container/ DESTINATION ${container} COMPONENT container
+  FILES_MATCHING PATTERN "*.py" PATTERN entrypoint.py EXCLUDE PATTERN __pycache__ EXCLUDE)
+install(PROGRAMS ${templates}/container/entrypoint.py DESTINATION ${container} COMPONENT container)
+install(FILES ${templates}/compose.yaml DESTINATION ${container} COMPONENT container)

@@ -25,11 +25,11 @@ def it_installs_into_a_relative_prefix_with_a_space(prefix):
 def the_components_divide_the_files_and_honour_destdir(prefix):
     with scratch() as work:
         parts = {}
-        for component in ("programs", "development"):
+        for component in ("programs", "development", "container"):
             install("--prefix", "/opt/synod", "--component", component, env={"DESTDIR": work / component})
             parts[component] = {name.removeprefix("opt/synod/") for name in files_below(work / component)}
-        equal(parts["programs"] & parts["development"], set())
-        equal(parts["programs"] | parts["development"], files_below(prefix))
+        equal(sorted(name for part in parts.values() for name in part), sorted(files_below(prefix)))
+        check("share/synod/container/entrypoint.py" in parts["container"], "the component container lacks the entry point")
         check("bin/synod" in parts["programs"] and "lib/pkgconfig/synod.pc" in parts["development"], "the components are mixed up")
         contains((work / "programs/opt/synod/lib/systemd/system/synod-broker.service").read_text(),
                  '\nExecStart="/opt/synod/bin/synod-broker" "/opt/synod/etc/synod/server.properties"\n')

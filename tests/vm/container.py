@@ -1,4 +1,4 @@
-"""The container image under podman, as docs/install.md says."""
+"""The container image under podman, as docs/container.md says."""
 from tests import ROOT
 from tests.harness.report import check, equal
 from tests.harness.runbook import read_page
@@ -7,7 +7,8 @@ from tests.vm.machine import Machine
 from tests.vm.services import LOCAL, check_data, fill
 
 CONTAINERFILE = "scripts/packaging/Containerfile"
-_, BUILD, *RUNS = read_page("install.md")["Container"][0].splitlines()
+MANUAL = read_page("container.md")
+BUILD, RUNS = MANUAL["Building the image"][1].strip(), MANUAL["Your own configuration files"][0].splitlines()
 
 
 def import_base(machine, packages):

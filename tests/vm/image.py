@@ -121,5 +121,5 @@ def machine_image(packages):
 
 def container_base(packages):
     """Stands in for debian:12-slim. It has what the Containerfile would download."""
-    wanted = [*dependencies(packages), "libsasl2-modules-gssapi-mit"]
+    wanted = [*dependencies(packages), "libsasl2-modules-gssapi-mit", "netcat-openbsd"]
     return cached("container", wanted, lambda directory: bootstrap(directory / "base.tar", wanted)) / "base.tar"
