@@ -14,3 +14,5 @@ add_dependencies(server_tests installable)
 add_dependencies(release_tests installable)
 synod_script_test(packaging_fetch_content COMMAND fetch_content_test.py SERVERS LABELS full TIMEOUT 900 COST 80
   ENSEMBLE_ONLY PROGRAMS synod-coordinator synod INPUTS ${sources} docs/client.md)
+synod_script_test(packaging_entrypoint COMMAND entrypoint_test.py SERVERS LABELS full root COST 25 PROGRAMS synod-coordinator synod-broker
+  INPUTS scripts/packaging/container scripts/packaging/config)
