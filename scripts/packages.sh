@@ -52,7 +52,7 @@ checks=(clang-format-14 clang-tidy-16 shellcheck mypy python3-venv git)
 fuzzers=(clang-19 libclang-rt-19-dev)
 vm=(qemu-system-x86 mmdebstrap e2fsprogs openssh-client git python3-kazoo python3-confluent-kafka)
 arm64=(g++-aarch64-linux-gnu)
-platforms=(debootstrap debian-archive-keyring qemu-user-static git iproute2)
+platforms=(debootstrap debian-archive-keyring qemu-user-static git mmdebstrap podman runc netavark aardvark-dns iptables)
 
 list=false
 [[ ${1:-} != --list ]] || { list=true; shift; }

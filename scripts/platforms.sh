@@ -7,6 +7,8 @@
 #   tarball    on Debian 11 and 13: the tutorial, as an ordinary user; host names, the host's authorities, Kerberos and the schema decoder
 #   rates      the tarball's rates beside the package's. It needs an idle machine
 #   arm64      the cross-built tarball: the tutorial, and data that the other architecture wrote
+#   container  the image, built from source, under podman: the manual's commands, and the public Compose files in the directory
+#              SYNOD_COMPOSE_FILES, with only their images replaced. It needs micromamba on PATH
 # The options name files to test instead of building them.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

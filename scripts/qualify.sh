@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the long checks that a release needs, as root, and prints one table, with the commit of each result. Run it again after an
 # interruption or a fix: a check that has passed is not repeated, and one that has failed is repeated with the same seeds, and then with
-# new ones. A skip is a failure. It needs micromamba on PATH, and the whole git history.
+# new ones. A skip is a failure. It needs micromamba on PATH, the whole git history, and SYNOD_COMPOSE_FILES (see scripts/platforms.sh).
 #   scripts/qualify.sh               every check in full; on two cores that takes most of a day
 #   scripts/qualify.sh --minutes N   the simulators, chaos campaigns and fuzzers share N minutes, not counting builds. Besides them: the
 #                                    upgrade from the last release, vm-services, 20 power cuts, the other platforms, the container, the
@@ -75,7 +75,7 @@ else
   done
   chaos_minutes=$(share 0.2) fuzz_seconds=$(share '0.2 * 60 / 2' ${#targets[@]})
 fi
-for platform in debian-12 debian-13 tarball rates arm64; do check "platform-$platform" "scripts/platforms.sh $platform"; done
+for platform in debian-12 debian-13 tarball rates arm64 container; do check "platform-$platform" "scripts/platforms.sh $platform"; done
 check chaos-ensemble "env SYNOD_CORES=8 scripts/chaos.sh --minutes $chaos_minutes --seed SEED"
 check chaos-brokers "env SYNOD_CORES=8 scripts/chaos.sh --minutes $chaos_minutes --seed SEED --anomalies"
 # fuzz.sh divides its time between two jobs, so a single target gets twice the seconds.

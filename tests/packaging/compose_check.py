@@ -81,7 +81,9 @@ def check_exit_codes(engine):
 
 def the_image_builds(engine, options, work):
     if options.from_source:
-        return engine.build(FROM_SOURCE, ROOT)
+        # As in the other checks of a release, so that the compiler cache serves all of them.
+        cache = run("ccache", "--get-config", "cache_dir").strip()
+        return engine.build(FROM_SOURCE, ROOT, f"--volume={cache}:/root/.cache/ccache", "--env=SYNOD_WERROR=ON")
     for source, directory in (ROOT / "scripts/packaging/Containerfile", "scripts/packaging"), (options.package, "build/packages"):
         (work / directory).mkdir(parents=True)
         shutil.copy(source, work / directory)

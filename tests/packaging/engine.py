@@ -77,10 +77,10 @@ class Engine(contextlib.ExitStack):
         _, *words = shlex.split(line)
         return run(*([self.compose, *words[1:]] if words[0] == "compose" else ["podman", *words]), *more, **options)
 
-    def build(self, line, directory):
+    def build(self, line, directory, *options):
         run("podman", "import", "--change=ENV NODE_EXTRA_CA_CERTS=/etc/host-authorities.crt", "--change=ENV PATH=/usr/sbin:/usr/bin",
             base_image(), "docker.io/library/debian:12-slim")
-        self.run(line, "--network", "host", cwd=directory)
+        self.run(line, "--network", "host", *options, cwd=directory)
 
     def start(self):
         """Leaves this machine's network, and serves Docker's API."""

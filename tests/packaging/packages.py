@@ -4,7 +4,7 @@ from tests.packaging.harness import run
 
 
 def build(work, *wrapper):
-    run(*wrapper, ROOT / "scripts/package.sh", "--built", BUILD, "--output", work / "packages")
+    run(*wrapper, ROOT / "scripts/package.sh", "--only", "deb", "--built", BUILD, "--output", work / "packages")
 
 
 def package(work, name):

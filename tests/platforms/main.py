@@ -1,22 +1,30 @@
 """The checks of scripts/platforms.sh."""
 import argparse
 import functools
+import os
 import sys
 from pathlib import Path
 
-from tests import ROOT
-from tests.harness.report import Report
+from tests import ROOT, module_command
+from tests.harness.report import Report, Unavailable
 from tests.platforms import arm64, debian, rates, tarball
 from tests.platforms.roots import run
 from tests.support.supervise import ensure_supervised
 
-CHECKS = "debian-12", "debian-13", "tarball", "rates", "arm64"
+CHECKS = "debian-12", "debian-13", "tarball", "rates", "arm64", "container"
 
 
 @functools.cache
 def built(*options):
     """The last file that scripts/package.sh names."""
     return Path(run(ROOT / "scripts/package.sh", *options).splitlines()[-1])
+
+
+def the_container_replaces_the_other_images():
+    files = sorted(Path(os.environ.get("SYNOD_COMPOSE_FILES", os.devnull)).glob("*.y*ml"))
+    print(run(*module_command("tests.packaging.compose_check"), "--from-source", *files))
+    if len(files) < 5:
+        raise Unavailable("the manual's commands passed, but SYNOD_COMPOSE_FILES must name a directory with five Compose files or more")
 
 
 def main():
@@ -36,6 +44,9 @@ def main():
     for check in options.checks:
         if check.startswith("debian-"):
             test(debian.the_readme_and_the_package_work, int(check.removeprefix("debian-")))
+            continue
+        if check == "container":
+            test(the_container_replaces_the_other_images)
             continue
         native = options.tarball or built("--only", "tarball")
         if check == "tarball":

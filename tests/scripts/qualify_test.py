@@ -24,6 +24,8 @@ def it_keeps_a_budget(root, qualify, commit):
     others = [re.sub(r"--seed \d+ ", "", call) for call in calls if not call.startswith(("sim", "chaos"))]
     equal(others, [f"fuzz {24 * 60 // 2} one", "upgrade --from 0.1", "vm services", "vm --cuts 20 power-cuts", "mutants --since a"])
 
+    equal(qualify(*budget, "platform")[1], [f"platforms {name}" for name in "debian-12 debian-13 tarball rates arm64 container".split()])
+
     (root / "sim-does").unlink()
     commit("broker/fix")
     first = int(next(call for call in calls if "--links" in call).split()[-1])
@@ -50,7 +52,7 @@ def it_resumes_until_the_product_changes(root):
         (root / folder).mkdir(parents=True)
     (root / "tests/compatibility/releases/a/number").write_text("0.1")
     shutil.copy(ROOT / "scripts/qualify.sh", root / "scripts")
-    for name in "sim", "mutants", "chaos", "fuzz", "vm", "upgrade":
+    for name in "sim", "mutants", "chaos", "fuzz", "vm", "upgrade", "platforms":
         (root / f"scripts/{name}.sh").write_text(f'#!/bin/sh\necho {name} "$@" >>calls\ntest ! -e {name}-does || . ./{name}-does\n')
         (root / f"scripts/{name}.sh").chmod(0o755)
     subprocess.run(["git", "init"], cwd=root, capture_output=True, check=True)
