@@ -59,7 +59,7 @@ std::wstring ToWide(std::string_view text) {
 std::string FromWide(std::wstring_view wide) {
   std::string text;
   for (const wchar_t character : wide) {
-    const auto code = static_cast<uint32_t>(character);
+    const wint_t code = std::char_traits<wchar_t>::to_int_type(character);
     if (code < 0x80 || (code & ~0xffU) == kEscapedByte) {
       text += static_cast<char>(code);
       continue;

@@ -17,7 +17,8 @@ def measure(programs, work):
     rates = {}
     with cluster(programs, work / "cluster") as synod:
         for operation in "set", "get":
-            rates[f"znode {operation}s a second"] = json.loads(synod("--json", "bench", "--op", operation, "--seconds", 3))["ops_per_second"]
+            result = json.loads(synod("--json", "bench", "--op", operation, "--seconds", 3))
+            rates[f"znode {operation}s a second"] = result["ops_per_second"]
         synod("topic", "create", "rates", "--partitions", 6)
         brokers = run(programs / "synod-cluster", "bootstrap", "--data", work / "cluster").strip()
         started = time.monotonic()

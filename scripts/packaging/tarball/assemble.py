@@ -81,14 +81,15 @@ def install_library(library: Path, copy: Path) -> None:
 def install_licences(system: System, libraries: list[Path], target: Path) -> None:
     # The development packages cover the code that comes from headers.
     packages = system.owners(libraries) | set(output(ROOT / "scripts/packages.sh", "--list", "libraries").split())
-    rows = [line.split() for line in system.query("--show", "--showformat=${source:Package} ${source:Version} ${Package}\n", *packages).splitlines()]
+    listing = system.query("--show", "--showformat=${source:Package} ${source:Version} ${Package}\n", *packages)
+    rows = [line.split() for line in listing.splitlines()]
     for source, _, package in sorted(rows):
         install(system.root / "usr/share/doc" / package / "copyright", target / f"{source}.txt")
     install(ROOT / "scripts/packaging/debian/copyright", target / "synod.txt")
     shutil.copytree("/usr/share/common-licenses", target / "common-licenses", symlinks=True)
     (target / "README.txt").write_text(
-        "The libraries come from the following source packages of Debian. `apt-get source NAME=VERSION` downloads one, and NAME.txt has its\n"
-        "licence. The texts that those files place in /usr/share/common-licenses are in common-licenses.\n\n"
+        "The libraries come from the following source packages of Debian. `apt-get source NAME=VERSION` downloads one, and NAME.txt\n"
+        "has its licence. The texts that those files place in /usr/share/common-licenses are in common-licenses.\n\n"
         + "".join(sorted({f"{source}={version}\n" for source, version, _ in rows})), encoding="utf-8")
 
 
