@@ -18,7 +18,7 @@ def measure(programs, work):
     with cluster(programs, work / "cluster") as synod:
         for operation in "set", "get":
             result = json.loads(synod("--json", "bench", "--op", operation, "--seconds", 3))
-            rates[f"znode {operation}s a second"] = result["ops_per_second"]
+            rates[f"znode {operation}s a second"] = result["operations_per_second"]
         synod("topic", "create", "rates", "--partitions", 6)
         brokers = run(programs / "synod-cluster", "bootstrap", "--data", work / "cluster").strip()
         started = time.monotonic()
