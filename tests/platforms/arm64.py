@@ -1,5 +1,6 @@
 """The cross-built tarball under qemu-user."""
 import contextlib
+import json
 import os
 import tempfile
 from pathlib import Path
@@ -46,7 +47,8 @@ def read(synod, name):
     records = sorted(synod("--json", "consume", name, "--until-end").splitlines())
     equal(len(records), 2 * len(CODECS), "the number of records")
     equal(synod("consume", name, "--group", f"{name}-läser", "--until-end"), "", "what the group has not committed")
-    return records, [synod("--json", "get", "-s", f"/{name}/{child}") for child in ("größe", "später")]
+    znodes = [json.loads(synod("--json", "get", "-s", f"/{name}/{child}")) for child in ("größe", "später")]
+    return records, [(znode["data"], znode["stat"]) for znode in znodes]
 
 
 def each_architecture_opens_the_data_of_the_other(tarball, native_tarball):
