@@ -100,6 +100,7 @@ def one_container_serves_and_keeps_its_data(engine):
         contains(page("localhost", 8080, "/ui/") or "", "<html")
         contains(page("localhost", 8080, "/api/v1/topics") or "", '"check"')
         engine.run("docker exec synod synod health")
+        contains(engine.run("docker exec synod bash -c 'echo srvr | nc localhost 2181 | grep Mode'"), "Mode: ")
         equal(engine.run("docker exec synod bash -c 'echo ruok | nc localhost 2181'"), "imok")
         equal(set(engine.run("docker top synod user").split()), {"USER", "synod"})
         engine.run("docker stop synod")
@@ -130,10 +131,14 @@ def the_shipped_cluster_survives_killed_containers(engine):
     up, = MANUAL["A cluster"]
     compose = up.partition(" up")[0]
     clients = Clients([2181, 2182, 2183], [9092, 9093, 9094])
-    engine.run(up, cwd=ROOT)
+
+    def start():
+        with engine.health_checks():
+            engine.run(up, cwd=ROOT, timeout=SECONDS)
+        equal(set(engine.inspect(".State.Health.Status").values()), {"healthy"}, "the containers' health")
+
+    start()
     clients.write("first")
-    with engine.health_checks():
-        eventually(lambda: set(engine.inspect(".State.Health.Status").values()) == {"healthy"}, "all containers are healthy", SECONDS)
     contains(page("localhost", 8080, "/api/v1/topics") or "", '"check"')
     coordinator, = (port for port in clients.coordinators if mode_of(port) == "leader")
     broker = int(re.search(r"partition 0, leader (\d)", run("kcat", "-b", "127.0.0.1:9092", "-L", "-t", "check"))[1])
@@ -143,10 +148,10 @@ def the_shipped_cluster_survives_killed_containers(engine):
     clients.write("second")
     clients.coordinators.append(coordinator)
     clients.brokers.append(9091 + broker)
-    engine.run(up, cwd=ROOT)
+    start()
     clients.verify()
     engine.run(f"{compose} down --timeout 10", cwd=ROOT)
-    engine.run(up, cwd=ROOT)
+    start()
     clients.write("third")
 
 

@@ -20,7 +20,7 @@ KRAFT = {"KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1", "KAFK
          "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
          "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092"}
 COORDINATOR = {"ZOOKEEPER_CLIENT_PORT": "2181"}
-SECRET = "s3cr3t"
+SECRET, COMMAND = "s3cr3t", "the command"
 
 
 @pytest.fixture
@@ -141,7 +141,7 @@ def test_a_mounted_zoo_cfg_and_jvm_options_override_the_open_defaults(start, wor
                                   "java.env": 'JVMFLAGS="$JVMFLAGS -Dzookeeper.admin.serverAddress=127.0.0.1"\n'})
     container = start({"ZOO_PORT": "2181"}, volumes={"/conf": conf, "/data": volume(work / "data")}).ready(8080)
     assert listening() == {"0.0.0.0:2191", "0.0.0.0:2291", "127.0.0.1:8080"}
-    assert without_effect(container) == {"ZOO_PORT"}
+    assert without_effect(container) == {"ZOO_PORT", "line 3 of /conf/zoo.cfg"}
     assert {"dataDir=/data", "dataLogDir=/data"} <= container.configuration("synod-coordinator")
 
 
@@ -163,7 +163,7 @@ def test_a_single_kraft_node_gets_a_private_coordinator_and_keeps_its_security(s
                                             "sasl.username=a", f"sasl.password={SECRET}")]
     kcat(*login, "-P", "-t", "topic", typed="record")
     assert "with 3 partitions" in kcat(*login, "-L", "-t", "topic")
-    assert (container.root / "tmp/kraft-combined-logs/coordinator/synod").stat().st_uid == 1234
+    assert (container.root / "var/lib/synod/coordinator/synod").stat().st_uid == 1234
     assert STORE_PASSWORD not in container.output()
 
 
@@ -185,6 +185,8 @@ REFUSALS = {
     "the same as an option": ({**COORDINATOR, "KAFKA_OPTS": "-Dzookeeper.quorum.auth.enableSasl=true"}, "in KAFKA_OPTS", "sslQuorum=true"),
     "a missing JAAS file": ({**COORDINATOR, "KAFKA_OPTS": "-Djava.security.auth.login.config=/jaas.conf"}, "/jaas.conf"),
     "an unknown protection": ({**COORDINATOR, "ZOO_SERVER_PASSWORDS": SECRET}, "ZOO_SERVER_PASSWORDS", "ZOO_CFG_EXTRA"),
+    "ZooKeeper's option given to the broker": ({"KAFKA_OPTS": "-Dzookeeper.sessionRequireClientSASLAuth=true", COMMAND: "single-node"},
+                                               "-Dzookeeper.sessionRequireClientSASLAuth in KAFKA_OPTS", "JVMFLAGS"),
     "the same alone": ({"ZOO_ENABLE_AUTH": "yes"}, "ZOO_ENABLE_AUTH", "ZOO_CFG_EXTRA"),
     "several voters": ({**KRAFT, "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093,2@b:9093"}, "KRaft", "set KAFKA_ZOOKEEPER_CONNECT"),
     "another voter": ({**KRAFT, "KAFKA_NODE_ID": "2"}, "KRaft", "set KAFKA_ZOOKEEPER_CONNECT"),
@@ -209,7 +211,8 @@ def refusal(container):
 @pytest.mark.parametrize("case", REFUSALS)
 def test_the_start_fails_and_says_what_to_do(start, case):
     variables, *parts = REFUSALS[case]
-    message = refusal(start(variables))
+    variables = dict(variables)
+    message = refusal(start(variables, variables.pop(COMMAND, "").split()))
     assert [part for part in parts if part not in message] == [], message
 
 
@@ -217,6 +220,73 @@ def test_a_wrong_mount_fails_the_start(start, work):
     assert "holds the id 2" in refusal(start({"ZOO_MY_ID": "1"}, volumes={"/data": volume(work / "other", {"myid": "2\n"})}))
     assert "user 1234 cannot write to /data" in refusal(start(COORDINATOR, volumes={"/data": volume(work / "roots")}, user=1234))
     assert "/etc/synod/zoo.cfg is mounted" in refusal(start(COORDINATOR, volumes={"/etc/synod": volume(work / "etc", {"zoo.cfg": ""})}))
+
+
+def test_an_unreadable_secret_names_the_user(start, work):
+    secrets = volume(work / "secrets", {"store": ""})
+    (secrets / "store").chmod(0o600)
+    variables = {**BROKER, "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9092", "KAFKA_INTER_BROKER_LISTENER_NAME": "SSL",
+                 "KAFKA_SSL_KEYSTORE_FILENAME": "store"}
+    assert f"runs as the user {UID}" in refusal(start(variables, volumes={"/etc/kafka/secrets": secrets}))
+
+
+@pytest.mark.parametrize(("variable", "mounted", "used"), [
+    ("KAFKA_LOG_DIRS", [], "/var/lib/synod/broker"),
+    ("KAFKA_LOG_DIRS", ["/var/lib/kafka/data"], "/var/lib/kafka/data"),
+    ("KAFKA_LOG_DIRS", ["/var/lib/kafka/data", "/srv"], "/srv/deep/logs"),
+    ("KAFKA_LOG_DIR", ["/var/lib/kafka/data", "/srv"], "/var/lib/kafka/data"),
+    ("KAFKA_LOG_DIR", ["/srv"], "/srv/deep/logs"),
+    ("ZOO_DATA_DIR", [], "/var/lib/synod/coordinator"),
+])
+def test_data_always_goes_to_a_volume(start, work, variable, mounted, used):
+    volumes = {path: volume(work / f"volume{number}") for number, path in enumerate(mounted)}
+    container = start({**(BROKER if variable.startswith("KAFKA") else {}), variable: "/srv/deep/logs"}, volumes=volumes)
+    container.until(lambda: "with its data in" in container.output(), "the server starts")
+    assert f"with its data in {used}\n" in container.output()
+    assert (variable in without_effect(container)) == (used != "/srv/deep/logs")
+
+
+@pytest.mark.parametrize(("variables", "command", "old", "new"), [
+    (COORDINATOR, [], "/var/lib/synod", "/data"),
+    (COORDINATOR, [], "/data", "/datalog"),
+    (COORDINATOR, [], "/datalog", "/data"),
+    ({}, ["single-node"], "/var/lib/kafka/data", "/data"),
+    ({"KAFKA_NODE_ID": "1"}, [], "/tmp/kafka-logs", "/var/lib/kafka/data"),
+])
+def test_another_volume_does_not_leave_the_data_behind(start, work, variables, command, old, new):
+    volumes = {old: volume(work / "old")}
+    first = start(variables, command, volumes).ready(8080 if variables is COORDINATOR else 8090)
+    assert first.terminate() == 0
+    message = refusal(start(variables, command, {**volumes, new: volume(work / "new")}))
+    assert old in message and new in message
+    assert list((work / "new").iterdir()) == []
+
+
+def test_one_volume_can_be_mounted_for_the_snapshot_and_for_the_log(start, work):
+    data = volume(work / "data")
+    start({**COORDINATOR, "ZOO_USER": "zookeeper"}, volumes={"/data": data, "/datalog": data}).ready(8080)
+
+
+def test_each_java_option_without_effect_is_named(start):
+    container = start({**COORDINATOR, "KAFKA_OPTS": f"-DrequireClientAuthScheme={SECRET} -Djute.maxbuffer=50000"}).ready(8080)
+    assert without_effect(container) == {"-DrequireClientAuthScheme in KAFKA_OPTS"}
+    container = start({**BROKER, "KAFKA_OPTS": "-Dzookeeper.skipACL=yes -Dzookeeper.sasl.client=false"}).ready(8090)
+    assert without_effect(container) == {"-Dzookeeper.skipACL in KAFKA_OPTS"}
+
+
+def test_the_broker_of_a_single_node_logs_in_to_a_coordinator_that_requires_it(start, work):
+    module = "org.apache.zookeeper.server.auth.DigestLoginModule required"
+    jaas = volume(work / "jaas", {"file": f'Server {{ {module} user_a="{SECRET}"; }};\n'
+                                          f'Client {{ {module} username="a" password="{SECRET}"; }};\n'})
+    option = "-Djava.security.auth.login.config=/jaas/file"
+    start({"JVMFLAGS": f"{option} -Dzookeeper.sessionRequireClientSASLAuth=true", "KAFKA_OPTS": option}, ["single-node"],
+          volumes={"/jaas": jaas}).ready(8090)
+
+
+def test_foreign_data_below_the_data_directory_is_found(start, work):
+    data = volume(work / "data", {"kraft-combined-logs/bootstrap.checkpoint": "data"})
+    assert "kraft-combined-logs holds Kafka's data" in refusal(start(BROKER, volumes={"/var/lib/kafka/data": data}))
+    assert (data / "kraft-combined-logs").stat().st_uid == 0
 
 
 ZOOKEEPERS, KAFKAS = {"version-2/log.1": "data"}, {"replication-offset-checkpoint": "0\n0\n", "topic-0/0.log": "data"}

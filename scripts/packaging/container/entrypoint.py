@@ -38,7 +38,9 @@ def single_node(variables: Variables) -> list[Server]:
         raise StartError(f"single-node runs its own coordinator; remove {settings.origin('zookeeper.connect')}, "
                          "or use the command `broker`")
     of_coordinator = {name: variables.take(name) for name in ("SERVER_JVMFLAGS", "JVMFLAGS")}
-    broker = kafka_images.broker(variables, settings, own_coordinator=True)
+    variables.refuse_zookeeper_protections(kafka_images.OPTIONS)
+    has_logins = any("-Djava.security.auth.login.config" in flags for flags in of_coordinator.values())
+    broker = kafka_images.broker(variables, settings, own_coordinator=True, logs_in=has_logins)
     variables.unused |= of_coordinator
     coordinator = zookeeper_images.coordinator(variables, kafka_images.directory_beside(broker))
     settings.set("zookeeper.connect", f"127.0.0.1:{coordinator.settings.value('clientPort') or 2181}")
@@ -63,7 +65,7 @@ def servers_of(role: str, variables: Variables) -> list[Server]:
         return single_node(variables)
     settings = kafka_images.read_settings(variables)
     alone = kafka_images.needs_own_coordinator(settings)
-    broker = kafka_images.broker(variables, settings, alone)
+    broker = kafka_images.broker(variables, settings, own_coordinator=alone, logs_in=not alone)
     if not alone:
         log(f"the broker waits up to {settings.value('zookeeper.connection.timeout.ms')} ms for {settings.value('zookeeper.connect')}")
         return [broker]
@@ -101,8 +103,11 @@ def main(command: list[str]) -> int:
             return 127
 
     servers = servers_of(role, variables)
-    directories = [directory for server in servers for directory in server.directories]
+    directories = [directory for server in servers for directory in server.paths()]
     volumes.refuse_foreign_data([*directories, *volumes.OF_ALL_IMAGES])
+    for server in servers:
+        for mark, paths in server.directories.items():
+            volumes.refuse_wrong_directories(mark, paths)
     volumes.become_owner(directories)
     variables.log_unused("a " + role if role != "single-node" else role)
     commands = [(server.prepare(), server.environment()) for server in servers]

@@ -4,7 +4,7 @@ import socket
 from pathlib import Path
 
 import volumes
-from messages import StartError
+from messages import StartError, log
 from server import Server
 from settings import Settings
 from variables import JVM_VARIABLES, Variables, log_level
@@ -14,6 +14,7 @@ _SECRETS = "/etc/kafka/secrets"
 # Clients have variables that begin with KAFKA_ too, so only these show that the container is a broker.
 _OF_A_BROKER = ("KAFKA_ZOOKEEPER_CONNECT", "KAFKA_PROCESS_ROLES", "KAFKA_LISTENERS", "KAFKA_ADVERTISED_LISTENERS", "KAFKA_BROKER_ID",
                 "KAFKA_NODE_ID")
+OPTIONS = r"zookeeper\.(?:sasl\.client|client\.secure)"
 _HOST = re.compile(r"(?<=://)(.*)(?=:\d+$)")
 
 
@@ -95,12 +96,14 @@ def _drop_controller_listeners(settings: Settings) -> None:
             settings.remove(key)
 
 
-def broker(variables: Variables, settings: Settings, own_coordinator: bool) -> Server:
-    options = [option for option, _ in variables.take_jvm_options()]
+def broker(variables: Variables, settings: Settings, own_coordinator: bool, logs_in: bool) -> Server:
+    """`logs_in`: whether it may use the section Client of its JAAS file."""
+    options = [option for option, _ in variables.take_jvm_options(OPTIONS)]
+    if not logs_in:
+        options.append("-Dzookeeper.sasl.client=false")
     if own_coordinator:
         _drop_controller_listeners(settings)
         settings.set("zookeeper.connect", "127.0.0.1:2181")
-        options.append("-Dzookeeper.sasl.client=false")
         if not settings.value("node.id"):
             settings.set_default("broker.id", "1")
         if not settings.value("listeners"):
@@ -113,17 +116,22 @@ def broker(variables: Variables, settings: Settings, own_coordinator: bool) -> S
     # Compose starts a broker at the same time as its coordinators, or earlier.
     settings.set_default("zookeeper.connection.timeout.ms", "120000")
 
-    key = "log.dir" if settings.value("log.dir") and not settings.value("log.dirs") else "log.dirs"
-    directories = [Path(item) for item in settings.items(key)]
+    directories = [Path(item) for item in settings.items("log.dirs") or settings.items("log.dir")]
     if len(directories) <= 1:
-        directories = [volumes.choose("".join(settings.items(key)), volumes.RECORDS + volumes.KAFKA_DEFAULTS) or volumes.BROKER]
-        settings.set(key, str(directories[0]))
-    return Server("synod-broker", settings, directories, {"KAFKA_OPTS": " ".join(options)})
+        # In Confluent's image, log.dirs has a default, so log.dir has no effect.
+        chosen = volumes.choose(*settings.items("log.dirs"), *volumes.RECORDS, *directories, *volumes.KAFKA_DEFAULTS) or volumes.BROKER
+        if "log.dirs" in settings or directories != [chosen]:
+            settings.remove("log.dir")
+            settings.set_path("log.dirs", chosen)
+        directories = [chosen]
+    elif lost := [str(directory) for directory in directories if not volumes.is_mounted(directory)]:
+        log(f"the records in {', '.join(lost)} will be lost with this container; mount a volume there")
+    return Server("synod-broker", settings, {volumes.RECORDS_MARK: directories}, {"KAFKA_OPTS": " ".join(options)})
 
 
 def directory_beside(broker: Server) -> Path:
     """For the data of a coordinator in the broker's container. It shares the broker's volume, because each is useless without the other."""
-    if broker.directories == [volumes.BROKER]:
+    if broker.paths() == [volumes.BROKER]:
         return volumes.COORDINATOR
-    candidates = [directory / "coordinator" for directory in broker.directories]
+    candidates = [directory / "coordinator" for directory in broker.paths()]
     return next(filter(Path.exists, candidates), candidates[0])

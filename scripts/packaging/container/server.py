@@ -15,9 +15,12 @@ from variables import JVM_VARIABLES
 class Server:
     program: str
     settings: Settings
-    directories: list[Path]
+    directories: dict[str, list[Path]]  # by the file that shows that they hold its data
     jvm_options: dict[str, str]  # the variable from which the program reads -D options, and its value
     myid: str = ""
+
+    def paths(self) -> list[Path]:
+        return list(dict.fromkeys(path for paths in self.directories.values() for path in paths))
 
     def environment(self) -> dict[str, str]:
         return {name: value for name, value in os.environ.items() if name not in JVM_VARIABLES} | self.jvm_options
@@ -29,11 +32,11 @@ class Server:
         # The file may hold secrets. /dev/shm is in memory, and is writable even if the root file system is not.
         path = Path(tempfile.mkdtemp(prefix="synod-", dir="/dev/shm"), f"{self.program}.properties")
         self._check(path, self.settings.write(path))
-        log(f"starting {self.program} with {path}, and with its data in {', '.join(dict.fromkeys(map(str, self.directories)))}")
+        log(f"starting {self.program} with {path}, and with its data in {', '.join(map(str, self.paths()))}")
         return [self.program, str(path)]
 
     def _write_myid(self) -> None:
-        path = self.directories[0] / "myid"
+        path = self.paths()[0] / "myid"
         present = path.read_text(errors="replace").strip() if path.exists() else ""
         if not present:
             path.write_text(f"{self.myid}\n")
@@ -50,6 +53,8 @@ class Server:
         place = re.compile(r"(?:(?<=^error: )|(?<=^warning: )|(?<=, ))line \d+(?=: )")
         if done.returncode:
             errors = [place.sub(lambda found: origin_of.get(found[0], found[0]), line) for line in report if line.startswith("error: ")]
+            if "Permission denied" in done.stdout:
+                errors.append(f"the server runs as the user {os.getuid()}, so let it read the file, or set `user:` to the file's owner")
             raise StartError(f"{self.program} refuses its configuration: " + "; ".join(line.removeprefix("error: ") for line in errors))
         for setting in self.settings.replaced:
             if setting.origin != DEFAULT:

@@ -77,6 +77,10 @@ class Settings:
         if not self.value(key):
             self.set(key, value, DEFAULT)
 
+    def set_path(self, key: str, path: Path) -> None:
+        """A line that names another path is replaced, and not only adjusted."""
+        self.set(key, str(path), self.origin(key) if Path(self.value(key)) == path else DEFAULT)
+
     def remove(self, key: str) -> None:
         if key in self:
             self.replaced.append(self.by_key.pop(key))

@@ -9,8 +9,8 @@ JVM_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPTS", "KAFKA_HE
                  "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "EXTRA_ARGS", "KAFKA_OPTS", "SERVER_JVMFLAGS", "JVMFLAGS", "_JAVA_OPTIONS")
 _THEIRS = re.compile(r"ZOO_|ZOOKEEPER_|ZK_|KAFKA_|CONFLUENT_|JMX|CLUSTER_ID$")
 _PROTECTION = re.compile(r"AUTH|SASL|SSL|TLS|ACL|SECUR|USER|PASSWORD|KERBEROS")
-# The options that a server obeys, refuses or names in a warning of its own.
-_JUDGED_OPTION = re.compile(r"-D(zookeeper\.|jute\.|znode\.|readonlymode\.|java\.security\.|javax\.net\.ssl\.|jdk\.|com\.sun\.net\.ssl\.)")
+# The options that both servers obey, refuse or name in a warning of their own.
+_SECURITY_OPTIONS = r"java\.security\.|javax\.net\.ssl\.|jdk\.|com\.sun\.net\.ssl\."
 _LOG_LEVELS = {"all": "debug", "trace": "debug", "fatal": "error", "off": "error"}
 
 
@@ -34,16 +34,29 @@ class Variables:
     def take(self, name: str) -> str:
         return self.unused.pop(name, "")
 
-    def take_jvm_options(self) -> list[tuple[str, str]]:
-        """Each -D option, with its variable. Even an unknown one counts, because a JAAS file can refer to it."""
+    def take_jvm_options(self, own: str) -> list[tuple[str, str]]:
+        """Each -D option, with its variable. Even an unknown one counts, because a JAAS file can refer to it.
+
+        `own` is a pattern for the names that this server reads, besides Java's security options.
+        """
         options = []
         for name in JVM_VARIABLES:
             words = self.take(name).split()
-            options += [(word, name) for word in words if word.startswith("-D")]
-            if not all(map(_JUDGED_OPTION.match, words)):
-                exception = ", except for its -D options for ZooKeeper and security" if any(map(_JUDGED_OPTION.match, words)) else ""
-                log(f"{name} has no effect{exception}: there is no Java virtual machine")
+            given = [word for word in words if word.startswith("-D")]
+            options += [(option, name) for option in given]
+            for option in given:
+                if not re.match(f"-D({own}|{_SECURITY_OPTIONS})", option):
+                    log(f"{option.partition('=')[0]} in {name} has no effect: this server does not read it")
+            if len(given) < len(words):
+                log(f"{name} has no effect{', apart from -D options' if given else ''}: there is no Java virtual machine")
         return options
+
+    def refuse_zookeeper_protections(self, own: str) -> None:
+        """Fails if the options of a broker, other than its `own`, ask for a protection of the coordinator beside it."""
+        for name in JVM_VARIABLES:
+            for option in re.findall(rf"-D(?!{own})zookeeper\.[^\s=]*", self.unused.get(name, "")):
+                if _PROTECTION.search(option.upper()):
+                    raise StartError(f"{option} in {name} would reach only the broker; put the coordinator's options into JVMFLAGS")
 
     def refuse_protections(self, prefixes: tuple[str, ...], advice: str, harmless: tuple[str, ...] = ()) -> None:
         """Fails if an unused variable with one of these prefixes looks like a security setting that is turned on."""

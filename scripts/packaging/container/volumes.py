@@ -19,20 +19,20 @@ OF_ALL_IMAGES = (*SNAPSHOTS, *TRANSACTION_LOGS, *RECORDS, *KAFKA_DEFAULTS, COORD
 # Synod's brokers write none of these.
 _KAFKA_FILES = ("recovery-point-offset-checkpoint", "replication-offset-checkpoint", "log-start-offset-checkpoint",
                 "cleaner-offset-checkpoint", ".kafka_cleanshutdown", "bootstrap.checkpoint", "__cluster_metadata-0")
+# What each server writes first: the coordinator's data directory and log directory, and the broker's directories.
+STATE_MARK, LOG_MARK, RECORDS_MARK = "synod/FORMAT", "synod/log", "meta.properties"
 
 
 def is_mounted(path: Path) -> bool:
-    """Whether the path or its directory is a mount point. /tmp does not count, because engines put a tmpfs there."""
-    points = {line.split()[4] for line in Path("/proc/self/mountinfo").read_bytes().splitlines()} - {b"/", b"/tmp"}
-    return bytes(path) in points or bytes(path.parent) in points
+    """Whether the path is on a volume. A tmpfs on /tmp does not count, because engines put it there by themselves."""
+    lines = [line.split() for line in Path("/proc/self/mountinfo").read_bytes().splitlines()]
+    points = {words[4].replace(rb"\040", b" ") for words in lines if (words[4], words[words.index(b"-") + 1]) != (b"/tmp", b"tmpfs")}
+    return any(bytes(place) in points - {b"/"} for place in (path, *path.parents))
 
 
-def choose(configured: str, candidates: Iterable[Path]) -> Path | None:
-    """The configured directory, unless it is a volume of another image that is not mounted; otherwise the first mounted candidate."""
-    path = Path(configured)
-    if configured and (path not in (*SNAPSHOTS, *TRANSACTION_LOGS, *RECORDS) or is_mounted(path)):
-        return path
-    return next((candidate for candidate in candidates if is_mounted(candidate)), None)
+def choose(*candidates: str | Path) -> Path | None:
+    """The first that is on a volume; anywhere else the data would be lost with the container. An empty one stands for no setting."""
+    return next((Path(path) for path in candidates if path and is_mounted(Path(path).absolute())), None)
 
 
 def refuse_foreign_data(directories: Iterable[Path]) -> None:
@@ -40,11 +40,22 @@ def refuse_foreign_data(directories: Iterable[Path]) -> None:
     for directory in directories:
         if os.path.isdir(directory / "version-2") and not os.path.isdir(directory / "synod"):
             raise StartError(f"{directory} holds ZooKeeper's data (version-2), which was left untouched. Mount an empty volume instead. "
-                             "To keep the data, import it with `synod-coordinator --import-zookeeper`; see docs/migration.md")
+                             "To keep the data, import it as docs/container.md#volumes and docs/migration.md describe")
         for name in _KAFKA_FILES:
             if os.path.lexists(directory / name):
                 raise StartError(f"{directory} holds Kafka's data ({name}), which was left untouched. Mount an empty volume instead. "
                                  "To keep the data, copy it from the running Kafka with `synod link`; see docs/migration_kafka.md")
+
+
+def refuse_wrong_directories(mark: str, directories: Sequence[Path]) -> None:
+    """A server that is about to start empty must not take over others' data, or leave its own behind. It only reads."""
+    if any(os.path.exists(directory / mark) for directory in directories):
+        return
+    refuse_foreign_data(child for directory in directories for child in directory.glob("*"))
+    for other in *OF_ALL_IMAGES, *(directory / "coordinator" for directory in OF_ALL_IMAGES):
+        if os.path.exists(other / mark):
+            raise StartError(f"{other} holds this server's data ({mark}), but the volumes and variables now lead to {directories[0]}, "
+                             "where it would start empty. Undo that change, or move the data there. To start empty, remove the old volume")
 
 
 def _give(directory: Path, user: pwd.struct_passwd) -> None:

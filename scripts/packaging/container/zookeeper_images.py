@@ -10,6 +10,7 @@ from settings import Settings
 from variables import Variables, log_level
 
 PREFIXES = ("ZOO_", "ZOOKEEPER_")
+_OPTIONS = r"zookeeper\.|jute\.|znode\.|readonlymode\."
 _TLS_KEYS = """clientAuth enabledProtocols ciphersuites hostnameVerification crl ocsp context.supplier.class handshakeDetectionTimeoutMillis
     keyStore.location keyStore.password keyStore.type trustStore.location trustStore.password trustStore.type""".split()
 _KEYS = """dataDir dataLogDir tickTime initLimit syncLimit standaloneEnabled reconfigEnabled peerType quorumListenOnAllIPs electionAlg
@@ -48,9 +49,9 @@ def evidence(variables: Variables) -> str:
 
 
 def refuse_ignored_protections(variables: Variables) -> None:
-    # In Confluent's images, ZOOKEEPER_SASL_ENABLED only tells a readiness check to log in.
+    # In Confluent's images, ZOOKEEPER_SASL_ENABLED only tells a readiness check to log in. ZOO_USER is the owner of the files.
     variables.refuse_protections(PREFIXES, "set its key of zoo.cfg in ZOO_CFG_EXTRA, as docs/security.md describes",
-                                 harmless=("ZOOKEEPER_SASL_ENABLED",))
+                                 harmless=("ZOOKEEPER_SASL_ENABLED", "ZOO_USER"))
 
 
 def _options_of_scripts(directory: Path) -> list[tuple[str, str]]:
@@ -109,10 +110,10 @@ def coordinator(variables: Variables, data: Path | None = None) -> Server:
     if any(name.startswith("ZOO_") for name in variables.unused):
         settings.set_default("tickTime", "2000")
     directory = Path(variables.take("ZOO_CONF_DIR") or "/conf")
-    options = _options_of_scripts(directory) + variables.take_jvm_options()
+    options = _options_of_scripts(directory) + variables.take_jvm_options(_OPTIONS)
     # As lines of the file, they also override the addresses that are opened below.
     for option, origin in options:
-        if re.match(r"-D(zookeeper\.|jute\.|znode\.|readonlymode\.)", option):
+        if re.match(f"-D({_OPTIONS})", option):
             settings.add_line(option[2:].replace("\\", r"\\"), f"{option.partition('=')[0]} in {origin}")
     _add_variables(variables, settings)
     if (directory / "zoo.cfg").exists():
@@ -124,16 +125,18 @@ def coordinator(variables: Variables, data: Path | None = None) -> Server:
     if "Prometheus" in settings.value("metricsProvider.className"):
         settings.set_default("metricsProvider.httpHost", "0.0.0.0")
     # The snapshot and the log are useless without each other, so a single mounted volume gets both.
-    logs = volumes.choose(settings.value("dataLogDir"), volumes.TRANSACTION_LOGS)
-    snapshots = volumes.choose(settings.value("dataDir"), volumes.SNAPSHOTS) or logs or data or volumes.COORDINATOR
-    settings.set("dataDir", str(snapshots))
-    settings.set("dataLogDir", str(logs or snapshots))
+    logs = volumes.choose(settings.value("dataLogDir"), *volumes.TRANSACTION_LOGS)
+    snapshots = volumes.choose(settings.value("dataDir"), *volumes.SNAPSHOTS) or logs or data or volumes.COORDINATOR
+    if not logs or (logs.exists() and snapshots.exists() and logs.samefile(snapshots)):
+        logs = snapshots
+    settings.set_path("dataDir", snapshots)
+    settings.set_path("dataLogDir", logs)
     flags, myid = " ".join(option for option, _ in options), _take_id(variables, settings, snapshots)
-    return Server("synod-coordinator", settings, [snapshots, logs or snapshots], {"JVMFLAGS": flags}, myid)
+    return Server("synod-coordinator", settings, {volumes.STATE_MARK: [snapshots], volumes.LOG_MARK: [logs]}, {"JVMFLAGS": flags}, myid)
 
 
 def private_coordinator(data: Path) -> Server:
     """Replaces the controller of a single KRaft node. It listens on loopback, because its clients could change the broker's ACLs."""
     settings = Settings()
     settings.set("dataDir", str(data))
-    return Server("synod-coordinator", settings, [data], {})
+    return Server("synod-coordinator", settings, {volumes.STATE_MARK: [data]}, {})
