@@ -182,6 +182,8 @@ REFUSALS = {
     "another image's name": ({**BROKER, "KAFKA_CFG_AUTHORIZER_CLASS_NAME": "a.B"}, "KAFKA_CFG_AUTHORIZER_CLASS_NAME", "without CFG_"),
     "a password for a file": ({**BROKER, "KAFKA_SSL_KEY_CREDENTIALS": SECRET}, "KAFKA_SSL_KEY_CREDENTIALS must name a file"),
     "SASL between peers": ({"ZOO_CFG_EXTRA": "maxCnxns=1 quorum.auth.enableSasl=true"}, "entry 2 of ZOO_CFG_EXTRA", "sslQuorum=true"),
+    "the same in quotes": ({"ZOO_CFG_EXTRA": '"quorum.auth.enableSasl=true"'}, "entry 1 of ZOO_CFG_EXTRA", "sslQuorum=true"),
+    "an option in quotes": ({**COORDINATOR, "JVMFLAGS": "'-Dzookeeper.quorum.auth.enableSasl=true'"}, "in JVMFLAGS", "sslQuorum=true"),
     "the same as an option": ({**COORDINATOR, "KAFKA_OPTS": "-Dzookeeper.quorum.auth.enableSasl=true"}, "in KAFKA_OPTS", "sslQuorum=true"),
     "a missing JAAS file": ({**COORDINATOR, "KAFKA_OPTS": "-Djava.security.auth.login.config=/jaas.conf"}, "/jaas.conf"),
     "an unknown protection": ({**COORDINATOR, "ZOO_SERVER_PASSWORDS": SECRET}, "ZOO_SERVER_PASSWORDS", "ZOO_CFG_EXTRA"),

@@ -30,6 +30,10 @@ class Variables:
     def __init__(self, environment: Mapping[str, str]) -> None:
         self.unused = {name: value for name, value in sorted(environment.items())
                        if (_THEIRS.match(name) or name in JVM_VARIABLES) and not _is_injected(name, environment)}
+        # Compose's list syntax keeps the quotes around several words. They would hide the first one, which may be a protection.
+        for name in *JVM_VARIABLES, "ZOO_CFG_EXTRA", "ZOO_SERVERS":
+            if quoted := re.fullmatch(r"""(["'])(.*)\1""", self.unused.get(name, "").strip(), re.DOTALL):
+                self.unused[name] = quoted[2]
 
     def take(self, name: str) -> str:
         return self.unused.pop(name, "")
