@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -32,13 +33,16 @@ thread_local ConnectionExchange* current_exchange = nullptr;
 
 // httplib parses, routes and answers; the connections are ours. Its public interface serves only sockets of its own,
 // with an SSLServer that can neither reload its certificates nor serve plaintext on the same port. So this class uses
-// the one function that httplib offers its subclasses for other streams, process_request.
+// the two protected members that httplib offers its subclasses, process_request and svr_sock_.
 class Listener final : public httplib::Server {
  public:
   explicit Listener(ServerOptions options)
       : options_(std::move(options)),
         pool_(options_.max_connections, std::clamp(options_.idle_timeout, absl::Milliseconds(1), kMaxIdle),
-              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {}
+              [this](Connection* connection) { connection->Finish(Serve(connection)); }) {
+    // Without a socket, httplib takes itself to be stopping, and sends no streams. It never uses this one.
+    svr_sock_ = std::numeric_limits<socket_t>::max();
+  }
 
   // As in Acceptor.
   uint16_t Open(const std::string& address, uint16_t port) { return acceptor_.Open(address, port); }

@@ -76,7 +76,13 @@ class HttpServerTest : public ::testing::Test {
     const auto on_loop = [this](const Request&, const LoopCaller& loop) {
       return Response{loop.Call([this] { return ran_on_loop_ = true; }) ? 200 : 503, ""};
     };
-    auto started = Server::Start({"127.0.0.1", port}, &loop_, {{{"/", page}, {"/loop", on_loop}, LogLevelRoute()}});
+    const auto stream = [](const Request&, const LoopCaller&) {
+      Response response{200, "", "text/plain"};
+      response.stream = [](BodyWriter& writer) { EXPECT_TRUE(writer.Write("one ") && writer.Write("two")); };
+      return response;
+    };
+    auto started = Server::Start({"127.0.0.1", port}, &loop_,
+                                 {{{"/", page}, {"/loop", on_loop}, {"/stream", stream}, LogLevelRoute()}});
     ASSERT_TRUE(started.ok()) << started.status();
     server_ = *std::move(started);
     client_ = std::make_unique<httplib::Client>("127.0.0.1", server_->port());
@@ -89,6 +95,13 @@ class HttpServerTest : public ::testing::Test {
   std::unique_ptr<Server> server_;
   std::unique_ptr<httplib::Client> client_;
 };
+
+TEST_F(HttpServerTest, SendsAStream) {
+  Start();
+  const httplib::Result result = client_->Get("/stream");
+  ASSERT_EQ(StatusOf(result), 200);
+  EXPECT_EQ(result->body, "one two");
+}
 
 TEST_F(HttpServerTest, ServesAgainAfterAnErrorOfAccept) {
   next_accept_error = ENFILE;
