@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "coordinator/base/hex.h"
 #include "coordinator/base/random.h"
 #include "coordinator/base/utf8.h"
 #include "coordinator/cli/ensemble/histogram.h"
