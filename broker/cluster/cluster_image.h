@@ -17,6 +17,7 @@
 
 #include "broker/cluster/image_history.h"
 #include "broker/cluster/recovery_records.h"
+#include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
 
 namespace synod::broker::access {
@@ -99,6 +100,7 @@ struct PartitionState {
   std::map<BrokerId, std::string> eligible = {};
   int64_t eligible_offset = 0;    // a high watermark: an eligible replica whose log ends below it is outdated
   bool unclean_accepted = false;  // an operator asked for the election of `unclean_epoch` (B32)
+  std::optional<AgreedStart> start = {};  // nullopt: not agreed yet (B39)
   bool operator==(const PartitionState&) const = default;
 };
 
@@ -179,6 +181,7 @@ struct QuarantineReport {
     LeaderEpoch last_epoch = kNoEpoch;  // of its last batch
     int64_t end_offset = -1;            // -1: the log could not be read
     int64_t bytes = 0;
+    StoredStart stored_start = {};
     bool operator==(const Log&) const = default;
   };
   std::string topic;

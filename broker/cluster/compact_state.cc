@@ -40,7 +40,7 @@ class StateScanner {
     rest_.remove_prefix(out->size());
     return NeedsNoEscapes(*out);
   }
-  bool AtEnd() const { return rest_.empty(); }
+  bool OnlySpacesFollow() const { return rest_.find_first_not_of(' ') == std::string_view::npos; }
 
  private:
   std::string_view rest_;
@@ -81,7 +81,14 @@ std::optional<PartitionState> ParseCompactState(std::string_view data) {
                                             in.Number(&state.alone_at.offset))) {
     return std::nullopt;
   }
-  if (!in.Literal("}") || !in.AtEnd()) return std::nullopt;
+  if (in.Literal(R"(,"start_offset":)")) {
+    AgreedStart& start = state.start.emplace();
+    if (!in.Number(&start.offset) || !in.Literal(R"(,"deleted_offset":)") || !in.Number(&start.deleted) ||
+        start.deleted > start.offset) {
+      return std::nullopt;
+    }
+  }
+  if (!in.Literal("}") || !in.OnlySpacesFollow()) return std::nullopt;
   return state;
 }
 

@@ -33,7 +33,8 @@ Features SupportedFeatures(const std::vector<std::string>& held_back) {
       std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature),     std::string(kConsumerGroupsFeature),
       std::string(kLogDirsFeature),      std::string(kLogComparisonFeature),    std::string(kTopicLinksFeature),
       std::string(kUndeleteFeature),     std::string(kEligibleReplicasFeature), std::string(kKeptOffsetsFeature),
-      std::string(kLinkChangesFeature),  std::string(kAclRangesFeature),        std::string(kShareGroupsFeature)};
+      std::string(kLinkChangesFeature),  std::string(kAclRangesFeature),        std::string(kShareGroupsFeature),
+      std::string(kAgreedStartFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

@@ -34,6 +34,9 @@ inline constexpr std::string_view kAclRangesFeature = "acl.ranges";
 inline constexpr std::string_view kUndeleteFeature = "topic.undelete";
 // Every replica reports its log for an election, and a leader commits nothing while others are eligible (B31).
 inline constexpr std::string_view kEligibleReplicasFeature = "eligible.replicas";
+// Replicas erase only below a start offset that their leader has stored in the ensemble (B39), and a planned change of
+// the leader waits for the successor (B41).
+inline constexpr std::string_view kAgreedStartFeature = "agreed.start";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

@@ -28,6 +28,7 @@ class JsonReader {
     const auto member = root_.find(name);
     return Require(member != root_.end()) ? *member : none_;
   }
+  const Value& OptionalList(const char* name) const { return root_.contains(name) ? root_[name] : empty_; }
   const Value& At(const Value& array, size_t index) {
     return Require(array.is_array() && index < array.size()) ? array[index] : none_;
   }
@@ -45,6 +46,11 @@ class JsonReader {
       if (Require(!Contains(brokers, id))) brokers.push_back(id);
     }
     return brokers;
+  }
+  StoredStart Start(const Value& line) {
+    const StoredStart stored{LeaderEpoch(Int32(At(line, 1), 0)), {Int64(At(line, 2)), Int64(At(line, 3))}};
+    Require(0 <= stored.start.deleted && stored.start.deleted <= stored.start.offset);
+    return stored;
   }
   JournalEntry Entry(const Value& value) {
     const Value& cleanup = At(value, 7);
@@ -69,6 +75,7 @@ class JsonReader {
 
   const Value root_;
   const Value none_;
+  const Value empty_ = Value::array();
   bool ok_ = true;
 };
 
@@ -105,11 +112,12 @@ absl::StatusOr<JournalEntry> DecodeJournalEntry(std::string_view data) {
 }
 
 std::string EncodeRecoveryReport(const RecoveryReport& report) {
-  std::vector<std::string> lines;
+  std::vector<std::string> lines, starts;
   lines.reserve(report.partitions.size());
   for (const auto& [index, replica] : report.partitions) {
     std::string line = absl::StrCat("[", index, ",", replica.last_epoch.value(), ",", replica.end_offset, ",",
                                     replica.damaged ? 1 : 0, ",", EncodeJournalEntry(replica.entry));
+    const StoredStart& stored = replica.stored_start;
     if (replica.high_watermark >= 0) {
       const auto format = [](std::string* out, const LogPosition& end) {
         absl::StrAppend(out, "[", end.epoch.value(), ",", end.offset, "]");
@@ -118,9 +126,17 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
                       absl::StrJoin(replica.earlier_epochs, ",", format), "]");
     }
     lines.push_back(line + "]");
+    if (stored.epoch != kNoEpoch) {
+      starts.push_back(
+          absl::StrCat("[", index, ",", stored.epoch.value(), ",", stored.start.offset, ",", stored.start.deleted, "]"));
+    }
   }
+  const auto optional = [](const char* name, const std::vector<std::string>& items) {
+    return items.empty() ? "" : absl::StrCat(",\"", name, "\":[", absl::StrJoin(items, ","), "]");
+  };
   return absl::StrCat(R"({"version":1,"czxid":)", report.czxid, R"(,"zxid":)", report.zxid, R"(,"limit":)",
-                      report.limit, R"(,"partitions":[)", absl::StrJoin(lines, ","), "]}");
+                      report.limit, R"(,"partitions":[)", absl::StrJoin(lines, ","), "]", optional("starts", starts),
+                      "}");
 }
 
 absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
@@ -136,6 +152,10 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
     replica.start_offset = in.Int64(in.At(line, 6));
     for (const JsonReader::Value& end : in.Array(in.At(line, 7)))
       replica.earlier_epochs.push_back({LeaderEpoch(in.Int32(in.At(end, 0), -1)), in.Int64(in.At(end, 1))});
+  }
+  for (const JsonReader::Value& line : in.Array(in.OptionalList("starts"))) {
+    const auto replica = report.partitions.find(in.Int32(in.At(line, 0), 0));
+    if (replica != report.partitions.end()) replica->second.stored_start = in.Start(line);
   }
   if (!in.ok()) return absl::InvalidArgumentError("the data is not a recovery report");
   return report;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
 
 namespace synod::broker::cluster {
@@ -64,6 +65,7 @@ struct ReplicaReport {
   int64_t high_watermark = -1;  // -1: these three were not reported
   int64_t start_offset = 0;
   std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark
+  StoredStart stored_start = {};                 // for a recovery
   bool operator==(const ReplicaReport&) const = default;
 };
 

@@ -13,6 +13,9 @@
 namespace synod::broker::cluster {
 namespace {
 
+// What a state reserves for its last members: enough for any two offsets, or for two of 13 digits and a handover.
+constexpr size_t kStartBytes = 80;
+
 // "PLAINTEXT://host:9092", "PLAINTEXT://[::1]:9092".
 bool ParseEndpoint(const std::string& text, Endpoint* out) {
   const size_t scheme = text.find("://");
@@ -138,6 +141,26 @@ absl::Status ReadEligibleReplicas(const Parsed& json, PartitionState* state) {
     state->eligible[BrokerId(static_cast<int32_t>(broker))] = item->get<std::string>();
   }
   return ReadNumber(json, "eligible_offset", &state->eligible_offset);
+}
+
+// A log can be adopted without it, so an invalid one is ignored.
+StoredStart ReadStoredStart(const Parsed& json) {
+  int32_t epoch = 0;
+  AgreedStart start;
+  const bool valid = json.is_array() && json.size() == 3 && ToInt32(json[0], &epoch) &&
+                     ToInteger(json[1], &start.offset) && ToInteger(json[2], &start.deleted) && epoch >= 0 &&
+                     0 <= start.deleted && start.deleted <= start.offset;
+  return valid ? StoredStart{LeaderEpoch(epoch), start} : StoredStart();
+}
+
+absl::Status ReadAgreedStart(const Parsed& json, PartitionState* state) {
+  if (Member(json, "start_offset") == nullptr) return absl::OkStatus();
+  AgreedStart& start = state->start.emplace();
+  SYNOD_RETURN_IF_ERROR(ReadNumber(json, "start_offset", &start.offset));
+  SYNOD_RETURN_IF_ERROR(ReadNumber(json, "deleted_offset", &start.deleted));
+  if (start.deleted < 0 || start.deleted > start.offset)
+    return Wrong("\"deleted_offset\" is not between 0 and \"start_offset\"");
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -281,7 +304,12 @@ std::string EncodePartitionState(const PartitionState& state) {
     absl::StrAppend(&text, R"(,"recovery_epoch":)", state.recovered.epoch.value(), R"(,"recovered":)",
                     ToString(state.recovered.brokers));
   }
+  if (!state.start.has_value()) return text + '}';
+  // Trailing spaces keep the size constant, because an ensemble at its memory limit refuses only writes that add data.
+  const size_t size = text.size() + kStartBytes;
+  absl::StrAppend(&text, R"(,"start_offset":)", state.start->offset, R"(,"deleted_offset":)", state.start->deleted);
   text += '}';
+  text.resize(std::max(size, text.size()), ' ');
   return text;
 }
 
@@ -317,6 +345,7 @@ absl::StatusOr<PartitionState> DecodePartitionState(std::string_view data, int32
   const Parsed* accepted = Member(json, "unclean_accepted");
   state.unclean_accepted = accepted != nullptr && *accepted == true;
   SYNOD_RETURN_IF_ERROR(ReadEligibleReplicas(json, &state));
+  SYNOD_RETURN_IF_ERROR(ReadAgreedStart(json, &state));
   if (const Parsed* recovered = Member(json, "recovered")) {
     SYNOD_RETURN_IF_ERROR(ReadIdList(*recovered, &state.recovered.brokers));
     SYNOD_RETURN_IF_ERROR(ReadNumber(json, "recovery_epoch", &epoch));
@@ -392,8 +421,11 @@ absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data) {
 
 std::string EncodeQuarantineReport(const QuarantineReport& report) {
   Json partitions = Json::array();
-  for (const auto& [index, log] : report.partitions)
+  for (const auto& [index, log] : report.partitions) {
     partitions.push_back(Json::array({index, log.last_epoch.value(), log.end_offset, log.bytes}));
+    if (const StoredStart& stored = log.stored_start; stored.epoch != kNoEpoch)
+      partitions.back().push_back(Json::array({stored.epoch.value(), stored.start.offset, stored.start.deleted}));
+  }
   return Text({{"version", 1},
                {"topic", report.topic},
                {"log_dir_id", report.log_dir_id},
@@ -416,6 +448,7 @@ absl::StatusOr<QuarantineReport> DecodeQuarantineReport(std::string_view data) {
       return Wrong("a partition is not [number, leader epoch, end offset, bytes]");
     }
     log.last_epoch = LeaderEpoch(epoch);
+    if (item.size() > 4) log.stored_start = ReadStoredStart(item[4]);
     report.partitions[index] = log;
   }
   return report;

@@ -6,6 +6,7 @@
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/log_comparison.h"
+#include "broker/cluster/mixed_cluster.h"
 
 namespace synod::broker::controller {
 namespace {
@@ -169,7 +170,8 @@ class ComparisonRule {
   ReportedLogs Improved(const ReportedLogs& chosen) const {
     const ReplicaReport& best = *chosen.begin()->second;
     const ReportedLogs better = LogsWhere(SoundLogs(logs_), [&](BrokerId id, const ReplicaReport& log) {
-      return !holders_logs_.contains(id) && IsOlderLog(best, log) && log.start_offset >= best.start_offset &&
+      return !holders_logs_.contains(id) && IsOlderLog(best, log) &&
+             (state_.start.has_value() || !cluster::MayHaveMissedDeletion(log, best)) &&
              Covers(Vouched(log), {best.last_epoch, best.end_offset});
     });
     return better.empty() ? chosen : MostRecent(better);

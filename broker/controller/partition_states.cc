@@ -47,13 +47,17 @@ constexpr std::string_view kLogsOutdated =
 constexpr size_t kMaxLosses = 3;
 
 // A leader that applies a permit of `synod link rewind` shortens its log on purpose, so after a restart the log must
-// not count as outdated (B26, C3).
+// not count as outdated (B26, C3). It may also start again at any offset, so the permit's first epoch lowers the agreed
+// start (B39).
 void ForgetPositionIfRewound(const cluster::ClusterImage& image, const TopicPartition& name,
                              std::optional<PartitionState>* state) {
   const cluster::LinkedTopic* const topic = cluster::FollowingTopic(image, name.topic);
   if (topic == nullptr || !state->has_value()) return;
   const cluster::LinkedPartition permit = topic->partition(name.partition);
-  if (permit.rewind_offset >= 0 || permit.restart_epoch != kNoEpoch) (*state)->alone_at = {};
+  if (permit.rewind_offset < 0 && permit.restart_epoch == kNoEpoch) return;
+  (*state)->alone_at = {};
+  if ((*state)->start.has_value() && image.partition(name)->state->leader_epoch < topic->epoch_floor)
+    (*state)->start = AgreedStart();
 }
 
 }  // namespace
@@ -68,11 +72,14 @@ PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* 
       events_(events),
       config_(options, image),
       batch_size_(kMaxStates),
-      compares_logs_(cluster::IsInForce(*image, cluster::kLogComparisonFeature)) {
+      compares_logs_(cluster::IsInForce(*image, cluster::kLogComparisonFeature)),
+      agrees_starts_(cluster::IsInForce(*image, cluster::kAgreedStartFeature)) {
   for (const auto& [name, topic] : image_->topics()) ExamineTopic(name);
 }
 
 void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
+  if (delta.features || !delta.brokers.empty())
+    agrees_starts_ = cluster::IsInForce(*image_, cluster::kAgreedStartFeature);
   for (const TopicPartition& name : delta.partitions) {
     const PartitionInfo* partition = image_->partition(name);
     const bool has_state = partition != nullptr && partition->state.has_value();
@@ -270,6 +277,8 @@ void PartitionStates::Add(const TopicPartition& name, const PartitionState& next
   PartitionState state = next;
   state.controller_epoch = mandate_->epoch();
   state.history = image_->history_of(name.topic);
+  // The partition begins empty.
+  if ((!now.has_value() || (now->unused && !state.start.has_value())) && agrees_starts_) state.start = AgreedStart();
   std::string data = cluster::EncodePartitionState(state);
   const std::string path = cluster::PartitionStatePath(name);
   batch->bytes += data.size() + path.size();

@@ -105,6 +105,7 @@ class PartitionStates {
   size_t in_flight_ = 0;
   bool pump_due_ = false;
   bool compares_logs_;  // the feature is in force
+  bool agrees_starts_;  // likewise
 };
 
 }  // namespace synod::broker::controller

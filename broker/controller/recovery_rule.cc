@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/cluster/mixed_cluster.h"
+
 namespace synod::broker::controller {
 namespace {
 
@@ -136,8 +138,17 @@ class RecoveryRule {
     return best;
   }
 
-  // Replicas whose logs end where the leader's does have the same records, and are in sync at once, unless they
-  // have missed a deletion.
+  // The restored state may lack deletions, and a rewind. nullopt: the leader agrees on a first value (B39).
+  std::optional<AgreedStart> LatestStart(const std::vector<BrokerId>& brokers) const {
+    StoredStart latest;
+    for (const BrokerId id : brokers) {
+      if (latest.IsOlderThan(ReportOf(id).stored_start)) latest = ReportOf(id).stored_start;
+    }
+    return latest.epoch == kNoEpoch ? std::nullopt : std::optional(latest.start);
+  }
+
+  // Replicas whose logs end where the leader's does have the same records, and are in sync at once. In a mixed cluster
+  // they must also have its deletions.
   cluster::PartitionState StateUnder(BrokerId leader, std::vector<BrokerId> replicas, LeaderEpoch floor) const {
     const LeaderEpoch reported = std::max(newest_.epoch, logged_epoch_);
     const int64_t above = int64_t{std::max(reported, restored_epoch_).value()} + cluster::kRecoveryEpochGap;
@@ -147,7 +158,7 @@ class RecoveryRule {
     if (!Contains(replicas, leader)) replicas.push_back(leader);
     for (const BrokerId id : replicas) {
       const bool same = reports_.contains(id) && !Contains(decision_.left_out, id) && !ReportOf(id).damaged &&
-                        EndOf(id) == EndOf(leader) && ReportOf(id).start_offset >= ReportOf(leader).start_offset;
+                        EndOf(id) == EndOf(leader) && !cluster::MayHaveMissedDeletion(ReportOf(id), ReportOf(leader));
       if (id != leader && !same) continue;
       state.isr.push_back(id);
       state.registrations[id] = brokers_.at(id).registration;
@@ -160,6 +171,7 @@ class RecoveryRule {
       if (Contains(state.isr, id) || (recent && !Contains(decision_.left_out, id)))
         state.recovered.brokers.push_back(id);
     }
+    state.start = LatestStart(state.recovered.brokers);
     return state;
   }
 

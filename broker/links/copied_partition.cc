@@ -5,6 +5,7 @@
 
 #include "broker/cluster/losses.h"
 #include "broker/replication/replica_rewind.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::links {
@@ -151,7 +152,7 @@ void CopiedPartition::Take(const protocol::ListOffsetsResponse::Topics::Partitio
   cursor_ = next;
   if (!fault.reason.empty()) return Fail(std::move(fault));
   const int64_t start = misses ? missed_end_ : answer.offset;
-  replica()->FollowSourceStart(start);
+  replica()->start().FollowSource(start);
   if (replica() == nullptr) return;
   cursor_.OnLogChanged(local(), {});
   if (local().end < start) return Fail({cluster::kLinkBlocked, "the log directory is full or offline"});
@@ -222,7 +223,7 @@ void CopiedPartition::Take(const protocol::FetchResponse::Responses::Partitions&
   if (!fault.reason.empty()) return Fail(std::move(fault));
   if (!cursor_.verified() || replica() == nullptr) return;
   fetched_ = true;
-  if (answer.log_start_offset <= before.end) replica()->FollowSourceStart(answer.log_start_offset);
+  if (answer.log_start_offset <= before.end) replica()->start().FollowSource(answer.log_start_offset);
   // An answer with nothing but the last batch does not show that the next one can be copied.
   const bool no_progress = records.empty() && answer.high_watermark > before.end;
   if (no_progress && !was_verified) return;

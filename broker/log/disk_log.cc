@@ -38,6 +38,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       name_hash_(Crc32c(directory_.path().substr(directory_.path().rfind('/') + 1))),
       purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
       rewind_(&directory_, recovered.rewind_state),
+      start_mark_(&directory_, recovered.start_mark),
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset, recovered.clean) {}
 
@@ -198,10 +199,10 @@ absl::Status DiskLog::AppendAsFollower(const OwnedBytes& fetched, int64_t now_ms
   return absl::OkStatus();
 }
 
-absl::StatusOr<DeletedSegments> DiskLog::Retain(int64_t high_watermark, int64_t now_ms) {
+Expiry DiskLog::FindExpired(int64_t high_watermark, int64_t now_ms) {
   segments_.ExpireProducers(now_ms);
   syncer_.UnloadIndexIfIdle();
-  return retention_.Apply(LastStableOffset(high_watermark), now_ms);
+  return retention_.FindExpired(LastStableOffset(high_watermark), now_ms);
 }
 
 absl::Status DiskLog::Delete() {

@@ -21,6 +21,7 @@
 #include "broker/log/purged_offset.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_list.h"
+#include "broker/log/start_mark.h"
 #include "broker/log/time_lookup.h"
 
 namespace synod::broker::log {
@@ -44,6 +45,11 @@ class DiskLog final : public PartitionLog {
   absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset); }
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }
   absl::Status RaiseStart(int64_t offset) override { return truncator_.RaiseStart(offset); }
+  absl::Status LowerStart(int64_t offset) override { return truncator_.LowerStart(offset); }
+  absl::Status SetStoredStart(const StoredStart& start) override {
+    return start_mark_.Store({start, std::max(start.start.offset, start_offset())});
+  }
+  const StoredStart& stored_start() const override { return start_mark_.value().agreed; }
 
   absl::StatusOr<SyncWork> BeginSync() override { return syncer_.BeginSync(); }
   absl::Status FinishSync(const SyncWork& work) override { return syncer_.FinishSync(work); }
@@ -117,7 +123,10 @@ class DiskLog final : public PartitionLog {
   void SetSettings(const TopicSettings& settings) override { settings_ = settings; }
   const TopicSettings& settings() const override { return settings_; }
   const TopicId& topic_id() const override { return state().topic_id; }
-  absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms) override;
+  Expiry FindExpired(int64_t high_watermark, int64_t now_ms) override;
+  absl::StatusOr<DeletedSegments> DeleteSegmentsBelow(int64_t offset) override {
+    return retention_.DeleteBelow(offset);
+  }
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override {
     return compactor_.Begin(LastStableOffset(high_watermark), now_ms);
   }
@@ -156,12 +165,13 @@ class DiskLog final : public PartitionLog {
   const uint32_t name_hash_;
   PurgedOffset purged_;
   RewindStateFile rewind_;
+  StartMarkFile start_mark_;
   SegmentList segments_;
   LogSyncer syncer_;
   MissingBytes missing_;
   LogReader reader_{&directory_, &segments_, &syncer_, &missing_};
   TimeLookup times_{&segments_, &missing_};
-  LogTruncator truncator_{&directory_, &segments_, &syncer_};
+  LogTruncator truncator_{&directory_, &segments_, &syncer_, &start_mark_};
   LogRetention retention_{&directory_, &settings_, &segments_, &truncator_};
   LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_, &rewind_};
 };

@@ -14,31 +14,48 @@ constexpr uint64_t kUntimedSearchBytes = 16 << 20;
 
 }  // namespace
 
-absl::StatusOr<DeletedSegments> LogRetention::Apply(int64_t stable_offset, int64_t now_ms) {
-  DeletedSegments deleted;
-  if (segments_.empty()) return deleted;
+Expiry LogRetention::FindExpired(int64_t stable_offset, int64_t now_ms) {
+  Expiry expiry;
+  if (segments_.empty()) return expiry;
   const Segment& active = segments_.active();
   const int64_t age_max = settings_.SegmentAgeMax(directory_.path(), active.base_offset);
   if (now_ms - active.created_ms >= age_max || IsExpired(segments_.size() - 1, now_ms)) segments_.SealActive();
-  const size_t sealed = segments_.active_sealed() ? segments_.size() : segments_.size() - 1;
+  expiry.offset = expiry.provable_offset = ProvablyExpiredOffset(stable_offset, now_ms);
   int64_t excess =
       settings_.delete_old && settings_.retention_bytes >= 0 ? segments_.size_bytes() - settings_.retention_bytes : 0;
-  size_t count = 0;
-  for (; count < sealed && segments_.EndOf(count) <= stable_offset; ++count) {
-    const auto bytes = static_cast<int64_t>(segments_[count].bytes);
+  for (size_t i = 0; i < sealed() && segments_.EndOf(i) <= stable_offset; ++i) {
+    const auto bytes = static_cast<int64_t>(segments_[i].bytes);
     // A segment that compaction has emptied is kept: compaction never moves the start of the log.
-    if (segments_.EndOf(count) <= segments_.state().start_offset) {
-      deleted.cause = "log start offset";
-    } else if (excess > 0 && excess >= bytes) {
-      deleted.cause = "retention.bytes";
-    } else if (IsExpired(count, now_ms)) {
-      deleted.cause = "retention.ms";
-    } else {
-      break;
+    if (segments_.EndOf(i) > segments_.state().start_offset) {
+      const bool too_large = excess > 0 && excess >= bytes;
+      if (!too_large && !IsExpired(i, now_ms)) break;
+      expiry.cause = too_large ? "retention.bytes" : "retention.ms";
+      expiry.offset = std::max(expiry.offset, segments_.EndOf(i));
     }
     excess -= bytes;
   }
-  if (count == 0) return deleted;
+  return expiry;
+}
+
+// Everything before a segment is older than its first write, and is too much if the rest reaches retention.bytes.
+int64_t LogRetention::ProvablyExpiredOffset(int64_t stable_offset, int64_t now_ms) const {
+  int64_t offset = 0;
+  int64_t bytes_left = segments_.size_bytes();
+  for (size_t i = 0; settings_.delete_old && i < segments_.size() && segments_[i].base_offset <= stable_offset; ++i) {
+    const bool enough = settings_.retention_bytes >= 0 && bytes_left > settings_.retention_bytes;
+    if (!enough && (settings_.retention_ms < 0 || now_ms - segments_[i].created_ms <= settings_.retention_ms)) break;
+    offset = segments_[i].base_offset;
+    bytes_left -= static_cast<int64_t>(segments_[i].bytes);
+  }
+  return offset;
+}
+
+absl::StatusOr<DeletedSegments> LogRetention::DeleteBelow(int64_t offset) {
+  DeletedSegments deleted{.cause = "log start offset"};
+  offset = std::max(offset, segments_.state().start_offset);
+  size_t count = 0;
+  while (count < sealed() && segments_.EndOf(count) <= offset) ++count;
+  if (count == 0) return DeletedSegments();
   deleted.count = segments_.size();
   deleted.bytes = segments_.size_bytes();
   SYNOD_RETURN_IF_ERROR(truncator_.DeleteOldest(count));

@@ -21,12 +21,16 @@ class LogRetention {
                LogTruncator* truncator)
       : directory_(*directory), settings_(*settings), segments_(*segments), truncator_(*truncator) {}
 
-  absl::StatusOr<DeletedSegments> Apply(int64_t stable_offset, int64_t now_ms);
+  // See PartitionLog.
+  Expiry FindExpired(int64_t stable_offset, int64_t now_ms);
+  absl::StatusOr<DeletedSegments> DeleteBelow(int64_t offset);
   // Whether every record of segment i is more than `age_ms` old. One without a timestamp is as old as its write.
   bool IsOlderThan(size_t i, int64_t age_ms, int64_t now_ms);
 
  private:
+  size_t sealed() const { return segments_.active_sealed() || segments_.empty() ? segments_.size() : segments_.size() - 1; }
   bool IsExpired(size_t i, int64_t now_ms);
+  int64_t ProvablyExpiredOffset(int64_t stable_offset, int64_t now_ms) const;
   // Whether a batch without a timestamp follows the one with the largest timestamp in segment i.
   absl::StatusOr<bool> EndsUntimed(size_t i);
 

@@ -201,7 +201,35 @@ absl::Status LogTruncator::ResetTo(int64_t offset) {
   // After a crash, recovery deletes the old segments because the checkpoint does not list them.
   SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
   segments_.Reset(std::move(next));
+  SYNOD_RETURN_IF_ERROR(LowerMark(offset));
   return AsFatal(syncer_.SyncNow());
+}
+
+absl::Status LogTruncator::LowerMark(int64_t offset) {
+  const absl::Status status = mark_.Store({mark_.value().agreed, std::min(mark_.value().erased, offset)});
+  return IsShortage(status) ? absl::OkStatus() : status;
+}
+
+absl::Status LogTruncator::LowerStart(int64_t offset) {
+  SYNOD_VERIFY(0 <= offset && offset < segments_.state().start_offset && !segments_.empty(), "lowering the start from ",
+               segments_.state().start_offset, " to ", offset);
+  SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
+  SYNOD_RETURN_IF_ERROR(syncer_.SyncNow());
+  LogState next = segments_.state();
+  next.AddDamage({offset, next.start_offset});
+  next.start_offset = offset;
+  if (offset < next.segments.front().base_offset) {
+    const Segment empty{.base_offset = offset,
+                        .created_ms = next.segments.front().created_ms,
+                        .file_id = directory_.files()->NewId(),
+                        .first_open_offset = next.segments.front().first_open_offset};
+    SYNOD_RETURN_IF_ERROR(WriteFile(directory_.file_system(), directory_.PathOf(empty.LogName()), ""));
+    next.segments.insert(next.segments.begin(), empty);
+  }
+  syncer_.OnChanged();
+  SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
+  segments_.LowerStart(std::move(next));
+  return LowerMark(offset);
 }
 
 absl::Status LogTruncator::RaiseStart(int64_t offset) {
@@ -223,6 +251,12 @@ absl::Status LogTruncator::DeleteFirst(size_t count) {
   SYNOD_RETURN_IF_ERROR(segments_.VerifyDeletable(count));
   syncer_.RequireCheckpoint();
   syncer_.OnChanged();
+  if (const int64_t start = segments_.state().start_offset; count > 0 && mark_.value().erased < start) {
+    const absl::Status marked = mark_.Store({mark_.value().agreed, start});
+    if (storage::IsOutOfDescriptors(marked)) return absl::OkStatus();
+    // Only deleting segments makes room.
+    if (!absl::IsResourceExhausted(marked)) SYNOD_RETURN_IF_ERROR(marked);
+  }
   // Recovery needs the segment in which the checkpoint ends; with no segment at all, it needs the checkpoint's offset.
   const int64_t tail = syncer_.RecoveryTail();
   const auto needs_checkpoint = [&] {

@@ -12,6 +12,7 @@
 #include "broker/log/partition_directory.h"
 #include "broker/log/producer_table.h"
 #include "broker/log/segment_list.h"
+#include "broker/log/start_mark.h"
 
 namespace synod::broker::log {
 
@@ -20,13 +21,14 @@ namespace synod::broker::log {
 class LogTruncator {
  public:
   // All must outlive it.
-  LogTruncator(const PartitionDirectory* directory, SegmentList* segments, LogSyncer* syncer)
-      : directory_(*directory), segments_(*segments), syncer_(*syncer) {}
+  LogTruncator(const PartitionDirectory* directory, SegmentList* segments, LogSyncer* syncer, StartMarkFile* mark)
+      : directory_(*directory), segments_(*segments), syncer_(*syncer), mark_(*mark) {}
 
-  // See PartitionLog's TruncateTo, StartAnewAt and RaiseStart.
+  // See PartitionLog's TruncateTo, StartAnewAt, RaiseStart and LowerStart.
   absl::Status TruncateTo(int64_t offset);
   absl::Status ResetTo(int64_t offset);
   absl::Status RaiseStart(int64_t offset);
+  absl::Status LowerStart(int64_t offset);
   // Moves the start past the first `count` segments and deletes them. During a shortage some may remain for later.
   absl::Status DeleteOldest(size_t count);
   // After recovery and truncation: scans the log for the producers whose latest batches were removed.
@@ -43,12 +45,15 @@ class LogTruncator {
   absl::Status RefuseForDamage(const Segment& segment, const Damage& damage);
   // The producers of about the last `within` bytes of the log.
   absl::StatusOr<ProducerTable> ScanProducers(uint64_t within);
+  // The start has fallen to `offset`, so the mark must not excuse the loss of later segments.
+  absl::Status LowerMark(int64_t offset);
   absl::Status DeleteFirst(size_t count);
   absl::Status CheckpointWithoutFirst(size_t count);
 
   const PartitionDirectory& directory_;
   SegmentList& segments_;
   LogSyncer& syncer_;
+  StartMarkFile& mark_;
 };
 
 }  // namespace synod::broker::log

@@ -110,6 +110,14 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(storage::FileSy
   return OpenLog(std::move(own), files, std::move(path), topic_id, settings, clean, now_ms);
 }
 
+absl::StatusOr<DeletedSegments> PartitionLog::Retain(int64_t high_watermark, int64_t now_ms) {
+  const Expiry expiry = FindExpired(high_watermark, now_ms);
+  const bool expires = expiry.offset > start_offset();
+  SYNOD_ASSIGN_OR_RETURN(DeletedSegments deleted, DeleteSegmentsBelow(expiry.offset));
+  if (expires) deleted.cause = expiry.cause;
+  return deleted;
+}
+
 absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {
   SYNOD_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(file_system, path, kCheckpointName));
   // No checksum covers the metadata, and a replica goes for belonging to another topic.

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "broker/log/rewind_state.h"
+#include "broker/model/agreed_start.h"
 #include "broker/model/error_code.h"
 #include "broker/model/file_records.h"
 #include "broker/model/ids.h"
@@ -51,6 +52,14 @@ struct DeletedSegments {
   size_t count = 0;
   int64_t bytes = 0;
   const char* cause = "";  // the limit that the newest of them had passed
+};
+
+// How far the topic's retention allows a log to be erased.
+struct Expiry {
+  int64_t offset = 0;
+  // The same, as far as the remaining segments prove it without the erased ones. At most `offset`.
+  int64_t provable_offset = 0;
+  const char* cause = "";  // as in DeletedSegments
 };
 
 // A transaction with a batch in the log, and no marker yet.
@@ -129,6 +138,12 @@ class PartitionLog {
   // Records below `offset` are not served any more (DeleteRecords, or the leader's start moved). A crash may
   // bring them back until synced_start_offset() has followed.
   virtual absl::Status RaiseStart(int64_t offset) = 0;
+  // The log should start at this lower offset, so the records up to its present start count as damage. Durable when it
+  // returns.
+  virtual absl::Status LowerStart(int64_t offset) = 0;
+  // The agreed start that this replica applies (B39). It becomes durable no later than the next start offset.
+  virtual absl::Status SetStoredStart(const StoredStart& start) = 0;
+  virtual const StoredStart& stored_start() const = 0;
 
   // ---- syncing (GroupCommit calls these) ----
   // Where the log ended when a sync began.
@@ -246,9 +261,14 @@ class PartitionLog {
   virtual void SetSettings(const TopicSettings& settings) = 0;
   virtual const TopicSettings& settings() const = 0;
   virtual const TopicId& topic_id() const = 0;
-  // Closes the segment when its time has come and removes those past retention; only data below the last stable
-  // offset. Cheap when there is nothing to do. Unlinking large files happens on `worker`.
-  virtual absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms) = 0;
+  // Expires producers, closes the segment when its time has come, and finds the segments that are past retention; only
+  // data below the last stable offset. It deletes nothing, and is cheap when there is nothing to do.
+  virtual Expiry FindExpired(int64_t high_watermark, int64_t now_ms) = 0;
+  // Deletes the closed segments below `offset` or below the start, which moves past them. Unlinking large files happens
+  // on `worker`.
+  virtual absl::StatusOr<DeletedSegments> DeleteSegmentsBelow(int64_t offset) = 0;
+  // Both, for a log that applies retention by itself.
+  absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms);
   // Work for a thread beside the loop that rewrites closed segments by cleanup.policy=compact; nullopt: nothing is
   // worth it now. Run `run` on any thread, then `finish` on the loop with its result. At most one at a time.
   struct Compaction {

@@ -175,8 +175,17 @@ class Recovery {
         SYNOD_RETURN_IF_ERROR(file_system_->Remove(PathOf(name)));
       }
       if (std::optional<int64_t> base = EndsWith(name, ".log") ? BaseOf(name) : std::nullopt) bases_.push_back(*base);
+      if (const std::optional<StartMark> mark = StartMark::FromName(name)) SYNOD_RETURN_IF_ERROR(TakeStartMark(*mark));
     }
     return absl::OkStatus();
+  }
+
+  // There are several only if somebody copied one directory over another.
+  absl::Status TakeStartMark(StartMark mark) {
+    StartMark& kept = out_.start_mark;
+    if (kept.agreed.IsOlderThan(mark.agreed) || (kept.agreed == mark.agreed && kept.erased < mark.erased))
+      std::swap(kept, mark);
+    return mark == StartMark() ? absl::OkStatus() : file_system_->Remove(PathOf(mark.Name()));
   }
 
   bool SegmentsAreAsKnown() const {
@@ -235,6 +244,36 @@ class Recovery {
     return absl::OkStatus();
   }
 
+  // Whether known_[i] was deleted on purpose after the checkpoint. Earlier releases leave no mark, and nor does a disk
+  // that has no room for a name, so the topic's retention counts too.
+  bool WasErased(size_t i) const {
+    if (known_[i + 1].base_offset <= std::max(out_.start_mark.erased, out_.state.start_offset)) return true;
+    if (!settings_.delete_old) return false;
+    int64_t later_bytes = 0;
+    for (size_t later = i + 1; later < known_.size(); ++later) later_bytes += static_cast<int64_t>(known_[later].bytes);
+    const int64_t written_ms = known_[i].largest_timestamp >= 0 ? known_[i].largest_timestamp : INT64_MAX;
+    return (settings_.retention_bytes >= 0 && later_bytes >= settings_.retention_bytes) ||
+           (settings_.retention_ms >= 0 &&
+            now_ms_ - std::min(written_ms, known_[i + 1].created_ms) > settings_.retention_ms);
+  }
+
+  absl::Status TakeMissing(size_t i) {
+    LogState& state = out_.state;
+    const int64_t end = known_[i + 1].base_offset;
+    if (state.segments.empty() && WasErased(i)) {
+      state.start_offset = std::max(state.start_offset, end);
+      return absl::OkStatus();
+    }
+    AddDamage(std::max(known_[i].base_offset, state.start_offset), end);
+    if (!state.segments.empty()) return absl::OkStatus();
+    // An empty file takes its place, so that the log keeps its start.
+    Segment& first = state.segments.emplace_back(known_[i]);
+    first.bytes = 0;
+    first.largest_timestamp_offset = -1;
+    first.file_id = files_->NewId();
+    return WriteFile(file_system_, PathOf(first.LogName()), "");
+  }
+
   // Segments closed before the checkpoint: their size tells whether they are as they were.
   absl::Status TakeClosed() {
     for (size_t i = 0; i + 1 < known_.size(); ++i) {
@@ -242,8 +281,7 @@ class Recovery {
       const int64_t end = known_[i + 1].base_offset;
       SYNOD_RETURN_IF_ERROR(RemoveBelow(known.base_offset));
       if (next_ == bases_.size() || bases_[next_] != known.base_offset) {
-        // The first ones had been removed for their age; others are lost.
-        if (!out_.state.segments.empty()) AddDamage(known.base_offset, end);
+        SYNOD_RETURN_IF_ERROR(TakeMissing(i));
         continue;
       }
       ++next_;
@@ -399,6 +437,8 @@ class Recovery {
       if (!state.segments.empty()) SYNOD_RETURN_IF_ERROR(ReopenLast());
       empty_bases.push_back(empty.base_offset);
     }
+    // Every file is gone, so the replica must fetch from its start.
+    if (state.segments.empty() && !state.damage.empty()) SYNOD_RETURN_IF_ERROR(CutTo(state.start_offset));
     if (state.segments.empty()) SYNOD_RETURN_IF_ERROR(KeepEnd());
     for (const int64_t base : empty_bases) SYNOD_RETURN_IF_ERROR(RemoveSegment(base));
     SYNOD_RETURN_IF_ERROR(RemoveBelow(INT64_MAX));

@@ -10,6 +10,7 @@
 #include "broker/log/log_files.h"
 #include "broker/log/log_state.h"
 #include "broker/log/rewind_state.h"
+#include "broker/log/start_mark.h"
 #include "broker/model/topic_settings.h"
 
 namespace synod::broker::log {
@@ -36,6 +37,7 @@ struct Recovered {
   int64_t checkpoint_offset = -1;  // where the log ended when the checkpoint on the disk was written; -1: there is none
   std::optional<int64_t> purged_offset = std::nullopt;  // from its own file, which Recover does not read
   RewindState rewind_state = {};                        // likewise
+  StartMark start_mark = {};
   bool clean = false;  // it was closed in order, so its last segment is on the disk as it is in the page cache
 };
 

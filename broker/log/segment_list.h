@@ -99,6 +99,8 @@ class SegmentList {
   void Reset(LogState next);
   // Moves the start offset forward without deleting a segment.
   void RaiseStart(int64_t offset);
+  // `next` differs only by its earlier start, the damage there, and perhaps an empty first segment.
+  void LowerStart(LogState next) { state_ = std::move(next); }
   // The first `count` segments hold no visible record (invariant.h). DeleteFirst requires it.
   absl::Status VerifyDeletable(size_t count) const;
   void DeleteFirst(size_t count);

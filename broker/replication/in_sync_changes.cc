@@ -52,7 +52,9 @@ void InSyncChanges::Begin() {
     if (!state.has_value()) continue;
     cluster::Write write =
         cluster::Write::Set(cluster::PartitionStatePath(name), cluster::EncodePartitionState(*state), state->version);
-    changes.push_back({std::move(name), partition->topic_id(), partition->epoch(), state->version, std::move(write)});
+    const bool grows = write.data.size() > cluster::EncodePartitionState(partition->leadership()->state()).size();
+    changes.push_back(
+        {std::move(name), partition->topic_id(), partition->epoch(), state->version, std::move(write), grows});
   }
   // What did not fit has waited for the interval already.
   urgent_ = !wanted_.empty();
@@ -99,13 +101,19 @@ void InSyncChanges::OnOutcome(std::vector<Change> changes, size_t checks, const 
       // has moved on.
       for (Change& change : changes) change.maybe_done = true;
       return SendLater(std::move(changes), kRetryInterval);
-    case WriteResult::kNotDone:
+    case WriteResult::kNotDone: {
       if (changes.front().maybe_done) return SendLater(std::move(changes), kRetryInterval);
       SLOG_WARN_LIMITED("cannot write the ISR changes of {} partitions, retrying: {}", changes.size(), outcome.message);
-      for (const Change& change : changes) {
+      // An ensemble at its memory limit still takes the changes that add nothing.
+      const bool by_growth = outcome.no_room && std::ranges::any_of(changes, &Change::grows);
+      std::erase_if(changes, [&](const Change& change) {
+        if (by_growth && !change.grows) return false;
         if (Partition* partition = Find(change)) partition->OnInSyncChangeNotDone(change.expected_version);
-      }
+        return true;
+      });
+      if (!changes.empty()) return Send(std::move(changes));
       break;
+    }
     case WriteResult::kDone:
       for (size_t i = 0; i < changes.size(); ++i) {
         Partition* partition = Find(changes[i]);

@@ -1,4 +1,4 @@
-// Writes the changes of in-sync sets to the ensemble: those of all partitions together, a few times a second, each by
+// Writes the changes of in-sync sets and start offsets to the ensemble: those of all partitions together, a few times a second, each by
 // the version of its state (B3).
 #pragma once
 
@@ -35,6 +35,7 @@ class InSyncChanges {
     LeaderEpoch epoch;
     int32_t expected_version = 0;
     cluster::Write write;
+    bool grows = false;       // the new state is larger than the old one
     bool maybe_done = false;  // an earlier attempt had no known outcome
   };
   // Replaces what was scheduled before.

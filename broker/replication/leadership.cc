@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/mixed_cluster.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
@@ -16,6 +17,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       epoch_before_(beginning.last_epoch),
       lag_time_max_(beginning.lag_time_max),
       began_at_(beginning.now),
+      first_log_start_(beginning.log_start),
       synced_offset_(beginning.synced_offset),
       high_watermark_(beginning.high_watermark),
       now_(beginning.now) {
@@ -102,6 +104,7 @@ void Leadership::OnState(const cluster::PartitionState& state) {
 void Leadership::SetState(cluster::PartitionState state) {
   for (auto& [id, follower] : followers_) follower.removed |= Contains(state_.isr, id) && !Contains(state.isr, id);
   state_ = std::move(state);
+  if (state_.start.has_value() && state_.start->RaisedTo(wanted_start_) == *state_.start) start_is_urgent_ = false;
   Advance();
 }
 
@@ -113,20 +116,55 @@ void Leadership::OnTime(absl::Duration now) {
   Advance();
 }
 
+// ---- the start of the log ----
+
+void Leadership::WantStart(const AgreedStart& start, bool urgent) {
+  wanted_start_ = wanted_start_.RaisedTo(start);
+  start_is_urgent_ |= urgent && (!state_.start.has_value() || state_.start->RaisedTo(start) != *state_.start);
+}
+
+int64_t Leadership::StartOf(BrokerId id) const {
+  const auto follower = followers_.find(id);
+  const bool said = follower != followers_.end() && RegisteredNow(id, follower->second.czxid);
+  return said ? follower->second.log_start_offset : -1;
+}
+
 int64_t Leadership::low_watermark(int64_t own_start) const {
   int64_t low = own_start;
-  for (BrokerId id : assignment_.replicas) {
-    auto registered = assignment_.registered.find(id);
+  for (const BrokerId id : assignment_.replicas) {
     if (id == self_) continue;
-    if (registered == assignment_.registered.end()) {
-      if (InMaximalSet(id) || state_.eligible.contains(id)) return -1;
-      continue;
+    if (assignment_.registered.contains(id)) {
+      low = std::min(low, StartOf(id));
+    } else if (!assignment_.agrees_start && cluster::HoldsUpDeletion(state_, id, InMaximalSet(id))) {
+      return -1;
     }
-    auto follower = followers_.find(id);
-    bool said = follower != followers_.end() && follower->second.czxid == registered->second.czxid;
-    low = std::min(low, said ? follower->second.log_start_offset : -1);
   }
   return low;
+}
+
+// The lowest start in the ISR, so that a replica which has lost its first segments cannot set it. A replica outside the
+// ISR may have missed a deletion, so it counts only if the leader would otherwise decide alone.
+std::optional<int64_t> Leadership::FirstStart(absl::Duration now) const {
+  int64_t lowest = first_log_start_;
+  for (const BrokerId id : state_.isr.size() > 1 ? state_.isr : assignment_.replicas) {
+    if (id == self_ || !assignment_.registered.contains(id)) continue;
+    const int64_t start = StartOf(id);
+    if (start < 0 && now - began_at_ <= lag_time_max_) return std::nullopt;
+    if (start >= 0) lowest = std::min(lowest, start);
+  }
+  return lowest;
+}
+
+std::optional<AgreedStart> Leadership::NextStart(absl::Duration now) const {
+  if (!assignment_.agrees_start) return state_.start;
+  if (state_.start.has_value()) return state_.start->RaisedTo(wanted_start_);
+  const std::optional<int64_t> first = FirstStart(now);
+  return first.has_value() ? std::optional(wanted_start_.RaisedTo({.offset = *first})) : std::nullopt;
+}
+
+bool Leadership::OnlyMovesStart(cluster::PartitionState wanted) const {
+  wanted.start = state_.start;
+  return wanted == state_;
 }
 
 int64_t Leadership::SlowestFollower(bool with_offline) const {
@@ -335,7 +373,13 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
   const bool same = wanted.isr.size() == state_.isr.size() && wanted.eligible == state_.eligible &&
                     std::is_permutation(wanted.isr.begin(), wanted.isr.end(), state_.isr.begin());
   wanted.unused = false;
-  return same && !(state_.unused && leader_end > 0) ? std::nullopt : std::optional(std::move(wanted));
+  const std::optional<AgreedStart> start = NextStart(now);
+  if (same && !(state_.unused && leader_end > 0)) {
+    if (start == state_.start) return std::nullopt;
+    wanted = state_;
+  }
+  wanted.start = start;
+  return wanted;
 }
 
 std::optional<cluster::PartitionState> Leadership::BeginChange(int64_t leader_end, absl::Duration now) {
@@ -400,6 +444,9 @@ void Leadership::CheckInvariants(int64_t leader_end) const {
   if (!changing_.has_value()) return;
   check(*changing_);
   SYNOD_CHECK(changing_->leader_epoch == state_.leader_epoch && changing_->version == state_.version);
+  const AgreedStart next = changing_->start.value_or(AgreedStart());
+  SYNOD_CHECK(next.RaisedTo(state_.start.value_or(AgreedStart())) == next) << "the leader lowers the agreed start";
+  SYNOD_CHECK_LE(next.offset, high_watermark_);
 }
 
 }  // namespace synod::broker::replication

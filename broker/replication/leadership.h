@@ -13,6 +13,7 @@
 
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
 
 namespace synod::broker::replication {
@@ -30,6 +31,7 @@ struct Assignment {
   std::vector<BrokerId> slow = {};  // whose log directory is slow (B23)
   bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
   bool linked = false;              // only a link writes to the partition
+  bool agrees_start = false;        // the feature is in force, so the state says where the log starts (B39)
 };
 
 class Leadership {
@@ -42,6 +44,7 @@ class Leadership {
     absl::Duration now;
     absl::Duration lag_time_max;
     LeaderEpoch last_epoch = kNoEpoch;  // of the record before epoch_start
+    int64_t log_start = 0;
   };
   Leadership(BrokerId self, Beginning beginning, Assignment assignment);
 
@@ -66,6 +69,8 @@ class Leadership {
   void OnDamage(bool damaged) { damaged_ = damaged; }
   // An append was refused because the disk is full. The leader resigns if the others can go on without it (B12).
   void OnDiskFull(absl::Duration now);
+  // The agreed start is to rise this far. Unless it is `urgent`, it only goes along with the next change.
+  void WantStart(const AgreedStart& start, bool urgent);
   // Time passes: who was about to join and is silent holds nobody up any longer.
   void OnTime(absl::Duration now);
 
@@ -86,20 +91,26 @@ class Leadership {
   // Whether a consumer at `offset` may be sent to this follower: it accepts consumers, is in sync and has that offset.
   bool CanServe(BrokerId id, int64_t offset) const;
   int64_t epoch_start() const { return epoch_start_; }
-  // The smallest log start of all replicas that are registered or could be elected, `own_start` among them; -1 while
-  // one of them has not said.
+  // The smallest log start of all registered replicas, `own_start` among them; -1 while one of them has not said.
   int64_t low_watermark(int64_t own_start) const;
   // The lowest offset that a follower has yet to fetch; 0 while one has not said. Replicas that are not registered
   // count only `with_offline`.
   int64_t SlowestFollower(bool with_offline) const;
 
   // ---- changes of the in-sync set ----
-  // Whether BeginChange would give something.
-  bool WantsChange(int64_t leader_end, absl::Duration now) const { return Wanted(leader_end, now).has_value(); }
+  // Whether BeginChange would give something that should not wait.
+  bool WantsChange(int64_t leader_end, absl::Duration now) const {
+    const std::optional<cluster::PartitionState> wanted = Wanted(leader_end, now);
+    return wanted.has_value() && (start_is_urgent_ || !state_.start.has_value() || !OnlyMovesStart(*wanted));
+  }
+  // Whether it has a new agreed start to write, urgent or not.
+  bool WantsToMoveStart(absl::Duration now) const { return NextStart(now) != state_.start; }
+  // Whether a follower's fetch can lead to a change although no records are lost.
+  bool AwaitsFetches() const { return under_replicated() || (assignment_.agrees_start && !state_.start.has_value()); }
   // Whether that would leave nobody but this replica in sync.
   bool WantsToStandAlone(int64_t leader_end, absl::Duration now) const {
     const std::optional<cluster::PartitionState> wanted = Wanted(leader_end, now);
-    return wanted.has_value() && wanted->leader == self_ && wanted->isr.size() == 1;
+    return wanted.has_value() && wanted->leader == self_ && wanted->isr.size() == 1 && !OnlyMovesStart(*wanted);
   }
   // The state to write in place of state(), expecting state().version; nullopt: nothing is to change, or a change is on
   // its way. From now on members of both sets count, until the outcome is told or a later state is seen.
@@ -132,6 +143,12 @@ class Leadership {
   };
   void SetState(cluster::PartitionState state);
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
+  bool OnlyMovesStart(cluster::PartitionState wanted) const;
+  std::optional<AgreedStart> NextStart(absl::Duration now) const;
+  // nullopt: a replica has yet to say where its log starts.
+  std::optional<int64_t> FirstStart(absl::Duration now) const;
+  // -1 unless the replica has said it since it registered.
+  int64_t StartOf(BrokerId id) const;
   // Without this replica, and without a leader: the controller chooses among the others.
   std::optional<cluster::PartitionState> Resignation() const;
   // Makes members of the eligible replicas that have fetched up to `committed`. False: there is none.
@@ -169,6 +186,9 @@ class Leadership {
   const LeaderEpoch epoch_before_;  // of the record before epoch_start_
   const absl::Duration lag_time_max_;
   const absl::Duration began_at_;
+  const int64_t first_log_start_;
+  AgreedStart wanted_start_;
+  bool start_is_urgent_ = false;  // until the state has wanted_start_
   bool damaged_ = false;
   bool disk_full_ = false;  // since the last append
   int64_t copied_end_ = 0;

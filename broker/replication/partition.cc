@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/mixed_cluster.h"
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/quarantine/tail_copy.h"
 #include "broker/replication/replica_rewind.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -45,7 +47,8 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
           std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
       reported_(reported.value_or(high_watermark_ > 0)),
       damage_(std::make_unique<LogDamage>(this, surroundings)),
-      rewind_(std::make_unique<ReplicaRewind>(this)) {
+      rewind_(std::make_unique<ReplicaRewind>(this)),
+      start_(std::make_unique<ReplicaStart>(this)) {
   if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events)) TruncateTo(*corrupt);
   log_->SettleMarkers(high_watermark_);
 }
@@ -190,7 +193,8 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                             .high_watermark = high_watermark_,
                                             .now = surroundings_->clock->Monotonic(),
                                             .lag_time_max = surroundings_->options->replica_lag_time_max,
-                                            .last_epoch = log_->last_epoch()},
+                                            .last_epoch = log_->last_epoch(),
+                                            .log_start = log_->start_offset()},
                       std::move(assignment));
   if (!IsSynced()) {
     Sync([this] {
@@ -299,21 +303,6 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
   return wait;
 }
 
-ErrorCode Partition::DeleteBelow(int64_t offset) {
-  if (!Intact()) return ErrorCode::kKafkaStorageError;
-  if (linked()) return ErrorCode::kPolicyViolation;
-  if (offset > high_watermark_) return ErrorCode::kOffsetOutOfRange;
-  if (offset <= log_->start_offset()) return syncs_.SyncStart(), ErrorCode::kNone;
-  if (absl::Status status = log_->RaiseStart(offset); !status.ok()) {
-    FatalUnlessShortage(std::move(status));
-    return ErrorCode::kKafkaStorageError;
-  }
-  LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
-  syncs_.SyncStart();
-  Notify(PartitionObserver::Change::kStart);
-  return ErrorCode::kNone;
-}
-
 Partition::Wait Partition::WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done) {
   const Wait wait{offset, ++next_wait_};
   deletion_waits_.emplace(wait, std::move(done));
@@ -321,27 +310,11 @@ Partition::Wait Partition::WhenDeletedEverywhere(int64_t offset, absl::AnyInvoca
   return wait;
 }
 
-int64_t Partition::low_watermark() const {
-  return leadership_.has_value() ? leadership_->low_watermark(log_->synced_start_offset()) : -1;
-}
-
 void Partition::Retain() {
   if (!directory_->responsive() || !Intact()) return;
-  const int64_t start = log_->start_offset();
-  const absl::StatusOr<log::DeletedSegments> deleted =
-      log_->Retain(high_watermark_, surroundings_->clock->WallMillis());
-  if (!deleted.ok()) return FatalUnlessShortage(deleted.status());
-  if (deleted->count > 0) {
-    LogInfo(absl::StrCat("deleted segments (", deleted->cause, ")"),
-            absl::StrCat(deleted->count, " segments, ", deleted->bytes, " bytes; the log starts at offset ",
-                         log_->start_offset()));
-  }
-  if (log_->start_offset() != start) {
-    Notify(PartitionObserver::Change::kStart);
-    syncs_.SyncStart();
-    // Otherwise the leader would go on sending consumers here for the deleted records.
-    if (role_ == Role::kFollower && surroundings_->options->rack_aware_fetch) surroundings_->on_moved(this);
-  }
+  start_->Retain();
+  if (!directory_->is_open() || broken()) return;
+  Settle();
   if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
   log_->WantCheckpoint();
   Sync([this] { OnSynced(); });
@@ -386,7 +359,7 @@ void Partition::Settle() {
     AnswerUpTo(&waits_, high_watermark_, ErrorCode::kNone);
     if (too_few) AnswerUpTo(&waits_, replicated, ErrorCode::kNotEnoughReplicasAfterAppend);
   }
-  if (!deletion_waits_.empty()) AnswerUpTo(&deletion_waits_, low_watermark(), ErrorCode::kNone);
+  if (!deletion_waits_.empty()) AnswerUpTo(&deletion_waits_, start_->low_watermark(), ErrorCode::kNone);
 }
 
 // Answers may lead to further calls of this object, so nothing is held across them.
@@ -424,16 +397,15 @@ void Partition::Notify(PartitionObserver::Change change) {
 void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
                                   bool serves_consumers) {
   if (!leadership_.has_value()) return;
-  // One that could be elected with deleted records must not join. It fetches again when it has stored the start (B34).
-  if (log_start_offset >= 0 && log_start_offset < log_->start_offset() && offset >= high_watermark_ &&
-      !leadership_->InMaximalSet(follower) && !leadership_->state().eligible.contains(follower))
+  if (!start_->is_agreed() && offset >= high_watermark_ && !leadership_->InMaximalSet(follower) &&
+      cluster::MustStoreStartToJoin(leadership_->state(), follower, log_start_offset, log_->start_offset()))
     return;
   const bool lost_some = offset < high_watermark_;
   leadership_->OnFetched(follower, czxid, offset, log_start_offset, log_->end_offset(),
                          surroundings_->clock->Monotonic());
   if (serves_consumers) leadership_->OnServesConsumers(follower, czxid);
   Settle();
-  if (leadership_.has_value() && (lost_some || leadership_->under_replicated())) MaybeWantChange();
+  if (leadership_.has_value() && (lost_some || leadership_->AwaitsFetches())) MaybeWantChange();
 }
 
 void Partition::CheckInSync() {

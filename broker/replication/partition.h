@@ -35,6 +35,7 @@ namespace synod::broker::replication {
 class LogDamage;
 class Partition;
 class ReplicaRewind;
+class ReplicaStart;
 class TailCopy;
 
 // How far a reader may read.
@@ -162,19 +163,15 @@ class Partition {
   using Wait = std::pair<int64_t, uint64_t>;
   Wait WhenReplicated(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
   void Forget(Wait wait) { waits_.erase(wait); }
-  // Records below `offset` go, here and then on the followers. kOffsetOutOfRange: beyond the high watermark.
-  ErrorCode DeleteBelow(int64_t offset);
-  // As WhenReplicated: kNone when every replica that is registered, or could be elected, has stored that start (B34).
+  // As WhenReplicated: kNone when ReplicaStart::low_watermark has reached `offset` (B34).
   Wait WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
-  int64_t low_watermark() const;
+  ReplicaStart& start() const { return *start_; }
 
   // ---- leading: a link ----
   // It leads, and takes only copied batches.
   bool linked() const { return leadership_.has_value() && leadership_->linked(); }
   // Errors as of PartitionLog::AppendAsFollower. REQUIRES: linked(), and the batches' epochs are below epoch().
   absl::Status AppendCopied(const OwnedBytes& batches);
-  // Deletes the committed records below `offset`, or starts over there if the log ends earlier. REQUIRES: linked().
-  void FollowSourceStart(int64_t offset);
   ReplicaRewind& rewind() const { return *rewind_; }
 
   // ---- leading: followers ----
@@ -212,7 +209,7 @@ class Partition {
   void Sync(absl::AnyInvocable<void()> done);
   // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33).
   void CheckpointIfDue();
-  // Removes what is past retention, and makes the next start quick if the log has grown.
+  // Applies ReplicaStart::Retain, and makes the next start quick if the log has grown.
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).
   std::optional<log::PartitionLog::Compaction> BeginCompaction(bool followers_recopy);
@@ -232,6 +229,7 @@ class Partition {
 
  private:
   friend class ReplicaRewind;
+  friend class ReplicaStart;
   using Waits = absl::btree_map<Wait, absl::AnyInvocable<void(ErrorCode)>>;
   void Notify(PartitionObserver::Change change);
   log::Appended FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes);
@@ -282,6 +280,7 @@ class Partition {
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // following: as the state says
   std::unique_ptr<LogDamage> damage_;
   std::unique_ptr<ReplicaRewind> rewind_;
+  std::unique_ptr<ReplicaStart> start_;
   std::unique_ptr<TailCopy> tail_copy_;  // null unless a truncation waits for it
   // The leader epoch and the leader's purged offset under which the open transactions were fetched.
   std::optional<std::pair<LeaderEpoch, int64_t>> fetched_under_;

@@ -9,6 +9,7 @@
 #include "broker/replication/partition.h"
 #include "broker/replication/quarantine/tail_copy.h"
 #include "broker/replication/replica_rewind.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -69,10 +70,8 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   SYNOD_CHECK(role_ == Role::kFollower);
   if (!directory_->is_open() || !Intact()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
-  if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log_->end_offset()) {
-    // The leader has deleted what comes next here.
-    return StartAnewAt(answer.log_start_offset);
-  }
+  if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log_->end_offset())
+    return start_->TakeOutOfRange(answer.log_start_offset);
   damage_->OnAnswer(answer);
   if (error != ErrorCode::kNone || damage_->from() >= 0) return Taken::kRefused;
   if (const Taken rewound = rewind_->Take(answer); rewound != Taken::kNothing) return rewound;
@@ -90,21 +89,15 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
     // With kNoRoom it goes on: following the leader's start is what frees space.
     if (taken == Taken::kRefused) return taken;
   }
-  const int64_t start = std::min(answer.log_start_offset, log_->end_offset());
-  const bool starts_later = start > log_->start_offset();
-  if (starts_later) {
-    if (absl::Status status = log_->RaiseStart(start); !status.ok())
-      return FatalUnlessShortage(status), Taken::kRefused;
-  }
+  const Taken started = start_->TakeLeaderStart(answer.log_start_offset);
+  if (started == Taken::kRefused) return started;
+  if (taken == Taken::kNothing) taken = started;
   // Whatever the leader says, it stays within this log.
   const int64_t high_watermark =
       std::max({high_watermark_, log_->start_offset(), std::min(answer.high_watermark, log_->end_offset())});
   if (!Intact(high_watermark)) return Taken::kRefused;
   high_watermark_ = high_watermark;
   log_->SettleMarkers(high_watermark_);
-  if (starts_later) syncs_.SyncStart();
-  // Deleting segments may have stored the start already.
-  if (starts_later && taken == Taken::kNothing && log_->synced_start_offset() == start) taken = Taken::kMoved;
   agreed_in_ = epoch_;
   Notify(PartitionObserver::Change::kHighWatermark);
   return taken;
@@ -139,6 +132,7 @@ Partition::Taken Partition::StartAnewAt(int64_t offset, const char* cause) {
     SLOG_WARN_LIMITED("{}: leader {} sent the invalid log start offset {}", name_.ToString(), leader_.value(), offset);
     return Taken::kRefused;
   }
+  offset = std::max(offset, start_->offset());
   ++rewrites_;
   LogInfo(absl::StrCat("deleting the whole log (", cause, ")"),
           absl::StrCat("offsets ", log_->start_offset(), " to ", log_->end_offset(),

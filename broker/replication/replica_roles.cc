@@ -8,6 +8,7 @@
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/replication/replica_rewind.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -25,6 +26,7 @@ bool LeaderIsRegistered(const cluster::ClusterImage& image, const cluster::Parti
 
 void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info) {
   const LeaderEpoch epoch = partition->epoch();
+  const int64_t start = partition->log()->start_offset();
   const int64_t end = partition->log()->end_offset();
   const std::optional<cluster::PartitionState>& state = info.state;
   // An unassigned member of the in-sync set reports nothing in a new epoch, or it could not erase its log in it (B21).
@@ -51,12 +53,21 @@ void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info)
     if (mine) parts_.fetchers->Remove(partition);
     mine ? Lead(partition, info) : partition->Rest();
   } else if (LeaderIsRegistered(*parts_.image, *state) && !about_to_be_removed()) {
-    partition->Follow(*state);
+    if (TakeStart(partition, *state)) partition->Follow(*state);
   } else {
     partition->Rest();
   }
   // Follow may have truncated corrupt records, and then the answer to a fetch in flight would leave a gap.
-  parts_.fetchers->Update(partition, partition->epoch() != epoch || partition->log()->end_offset() != end);
+  const log::PartitionLog& log = *partition->log();
+  parts_.fetchers->Update(partition,
+                          partition->epoch() != epoch || log.start_offset() != start || log.end_offset() != end);
+}
+
+bool ReplicaRoles::TakeStart(Partition* partition, const cluster::PartitionState& state) {
+  if (partition->start().OnState(state, cluster::IsInForce(*parts_.image, cluster::kAgreedStartFeature))) return true;
+  partition->Rest();
+  waiting_.insert(partition->name());
+  return false;
 }
 
 void ReplicaRoles::Rest(Partition* partition) {
@@ -65,8 +76,9 @@ void ReplicaRoles::Rest(Partition* partition) {
 }
 
 void ReplicaRoles::Lead(Partition* partition, const cluster::PartitionInfo& info) {
+  if (!TakeStart(partition, *info.state)) return;
   if (!Rewind(partition, info.state->leader_epoch)) {
-    rewinding_.insert(partition->name());
+    waiting_.insert(partition->name());
     return;
   }
   const cluster::JournalEntry& synced =
@@ -88,6 +100,7 @@ bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
   Assignment assignment{.replicas = info.replicas, .slow = info.slow};
   assignment.compares_logs = cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
+  assignment.agrees_start = partition.start().is_agreed();
   assignment.linked = parts_.image->links().Following(partition.topic_id()) != nullptr;
   auto add = [&](BrokerId id) {
     const cluster::BrokerInfo* broker = parts_.image->broker(id);

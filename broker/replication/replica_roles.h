@@ -33,13 +33,15 @@ class ReplicaRoles {
   // It neither leads nor follows, whatever the state says.
   void Rest(Partition* partition);
 
-  // The leaders that wait for their truncated records to be set aside. Call Set for them again.
-  std::set<TopicPartition> TakeRewinding() { return std::exchange(rewinding_, {}); }
+  // The replicas that rest until their logs can be rewound or started again. Call Set for them again.
+  std::set<TopicPartition> TakeWaiting() { return std::exchange(waiting_, {}); }
 
   // They hold until the broker begins to close.
   void CheckInvariants() const;
 
  private:
+  // Applies the state's agreed start (B39). False: the replica rests instead.
+  bool TakeStart(Partition* partition, const cluster::PartitionState& state);
   // Leads at once, but commits records and admits a replica only when the journal on the disk says so (K10).
   void Lead(Partition* partition, const cluster::PartitionInfo& info);
   // Applies the permit of `synod link rewind`, if there is one (C3). False: it may not lead yet.
@@ -47,7 +49,7 @@ class ReplicaRoles {
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
 
   const Parts parts_;
-  std::set<TopicPartition> rewinding_;
+  std::set<TopicPartition> waiting_;
 };
 
 }  // namespace synod::broker::replication

@@ -267,7 +267,7 @@ void Replicas::RetryPostponed() {
   const size_t unassigned = opener_.ForgetUnassigned();
   if (remover_.TakePostponed() || unassigned > 0) remover_.RemoveStrays();
   for (const TopicPartition& name : std::set<TopicPartition>(opener_.postponed())) Update(name);
-  for (const TopicPartition& name : roles_.TakeRewinding()) Update(name);
+  for (const TopicPartition& name : roles_.TakeWaiting()) Update(name);
   for (const auto& directory : directories_) {
     if (opener_.KnowsAllLogs()) directory->contents()->high_watermarks.clear();
     if (!directory->responsive()) continue;

@@ -6,6 +6,7 @@
 
 #include "broker/cluster/features.h"
 #include "broker/log/shortage.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::replication {
@@ -21,6 +22,7 @@ void Upkeep::Start() {
   Every(parts_.options->replica_lag_time_max / 2, &Upkeep::CheckInSync);
   Every(parts_.options->high_watermark_checkpoint_interval, &Upkeep::CheckpointHighWatermarks);
   Every(parts_.options->retention_check_interval, &Upkeep::Retain);
+  Every(StartInterval(), &Upkeep::MoveStarts);
   Every(std::max(parts_.options->cleaner_backoff, absl::Milliseconds(10)), &Upkeep::Compact);
 }
 
@@ -38,6 +40,7 @@ void Upkeep::CheckInSync() {
 void Upkeep::Stop() {
   scope_.Cancel();
   retention_.Stop();
+  erasures_.Stop();
   const LogDirectory& directory = *parts_.directory;
   const HighWatermarks marks = CollectHighWatermarks();
   if (directory.responsive() && !writing_ && marks != written_)
@@ -72,6 +75,20 @@ void Upkeep::RetainWithin(absl::Duration span) {
   std::vector<std::shared_ptr<Partition>> replicas;
   parts_.for_each([&replicas](const std::shared_ptr<Partition>& partition) { replicas.push_back(partition); });
   retention_.Check(replicas, span);
+}
+
+// However many partitions expire a segment in one round of retention checks, they need about ten writes.
+absl::Duration Upkeep::StartInterval() const {
+  return std::max(parts_.options->retention_check_interval / 10, absl::Milliseconds(100));
+}
+
+void Upkeep::MoveStarts() {
+  std::vector<std::shared_ptr<Partition>> pending;
+  parts_.for_each([&pending](const std::shared_ptr<Partition>& partition) {
+    partition->start().Propose();
+    if (partition->role() != Partition::Role::kNone && partition->start().pending()) pending.push_back(partition);
+  });
+  if (!pending.empty()) erasures_.Check(pending, StartInterval());
 }
 
 void Upkeep::CheckDisk() {

@@ -50,6 +50,9 @@ class Upkeep {
   void CheckInSync();
   void Retain() { RetainWithin(parts_.options->retention_check_interval); }
   void RetainWithin(absl::Duration span);
+  // Proposes the starts that retention has asked for, and applies those that were agreed since the last call (B39).
+  void MoveStarts();
+  absl::Duration StartInterval() const;
   void CheckDisk();
   // Begins the compaction that comes next, if none runs.
   void Compact();
@@ -70,6 +73,7 @@ class Upkeep {
   bool pausing_ = false;  // after a pass
   TopicPartition last_compacted_;
   RetentionSchedule retention_{parts_.clock, parts_.loop, [this] { Compact(); }};
+  RetentionSchedule erasures_{parts_.clock, parts_.loop, [] {}};
   TaskScope scope_;
 };
 

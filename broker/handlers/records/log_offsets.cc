@@ -12,6 +12,7 @@
 #include "broker/handlers/records/leader_check.h"
 #include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/replication/replica_start.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -200,7 +201,7 @@ void LogOffsets::DeleteRecords(const RequestInfo&, const protocol::DeleteRecords
       const int64_t offset =
           asked.offset == -1 && led.partition != nullptr ? led.partition->high_watermark() : asked.offset;
       if (error == ErrorCode::kNone)
-        error = offset < 0 ? ErrorCode::kOffsetOutOfRange : led.partition->DeleteBelow(offset);
+        error = offset < 0 ? ErrorCode::kOffsetOutOfRange : led.partition->start().DeleteBelow(offset);
       entry->error_code = static_cast<int16_t>(error);
       if (error != ErrorCode::kNone) continue;
       const int64_t low = std::max(offset, led.partition->log()->start_offset());

@@ -5,6 +5,7 @@
 
 #include "broker/cluster/link_image.h"
 #include "broker/model/record_batch.h"
+#include "broker/replication/replica_start.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -37,13 +38,15 @@ EntryResult AppendRestored(const cluster::ClusterImage& image, replication::Part
   if (!problem.empty()) return {ErrorCode::kInvalidRecord, std::string(problem)};
   if (partition->leadership()->under_min_insync())
     return {ErrorCode::kNotEnoughReplicas, "too few replicas are in sync"};
-  partition->FollowSourceStart(records.restore_start);
+  partition->start().FollowSource(records.restore_start);
   const log::PartitionLog& log = *partition->log();
-  if (!partition->linked() || log.start_offset() < records.restore_start)
+  if (!partition->linked() || log.end_offset() < records.restore_start)
     return {ErrorCode::kKafkaStorageError, "the log directory is full or offline"};
+  if (log.start_offset() < records.restore_start)
+    return {ErrorCode::kNotEnoughReplicas, "the start offset is not agreed yet"};
   // Nothing else would show that the followers of an empty log have its start.
   if (log.start_offset() > 0 && log.start_offset() == log.end_offset() &&
-      partition->low_watermark() < log.start_offset())
+      partition->start().low_watermark() < log.start_offset())
     return {ErrorCode::kNotEnoughReplicas, "a follower does not have the start offset yet"};
   if (batches.empty() || records.restore_end != log.end_offset() || partition->high_watermark() < log.end_offset())
     return {};

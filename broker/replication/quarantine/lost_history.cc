@@ -93,6 +93,7 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->high_watermark = partition->high_watermark();
     report->start_offset = partition->log()->start_offset();
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
+    report->stored_start = partition->log()->stored_start();
     return;
   }
   for (const auto& directory : *parts_.directories) {
@@ -102,6 +103,7 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->last_epoch = log->second.last_epoch;
     report->end_offset = log->second.end_offset;
     report->damaged = log->second.end_offset < 0;
+    report->stored_start = log->second.stored_start;
   }
 }
 

@@ -91,7 +91,7 @@ absl::Status QuarantineAllReplicas(storage::FileSystem* files, const std::string
 }
 
 Quarantine::Log Quarantine::Summarize(const log::PartitionLog& log) {
-  return {log.last_epoch(), log.end_offset(), log.size_bytes()};
+  return {log.last_epoch(), log.end_offset(), log.size_bytes(), log.stored_start()};
 }
 
 std::string Quarantine::FolderOf(const TopicId& id) const {

@@ -17,7 +17,7 @@ constexpr absl::Duration kReporterDelay = absl::Milliseconds(20);
 constexpr absl::Duration kReporterRetry = absl::Milliseconds(200);
 constexpr size_t kReporterWrites = 200;
 // Keeps a report below Store::kMaxBytes. The rest follows when these partitions are recovered.
-constexpr size_t kPartitionsPerReport = 1750;
+constexpr size_t kPartitionsPerReport = 1400;
 
 }  // namespace
 
@@ -102,6 +102,7 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     parts_.describe(partition, topic->id, &replica);
     // A log that is not open may still exist. One that is missing is marked in the state (B10).
     if (trusted && replica.end_offset < 0) replica.damaged = true;
+    if (trusted) replica.stored_start = {};
     if (!trusted) replica.earlier_epochs.clear();
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }

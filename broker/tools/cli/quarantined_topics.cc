@@ -43,13 +43,18 @@ std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_
   state.leader_epoch = broker::LeaderEpoch(std::max(static_cast<int32_t>(best.first + kAdoptionEpochGap), epoch_floor));
   // Any other broker keeps its log in quarantine (K12).
   state.recovered.epoch = state.leader_epoch;
+  broker::StoredStart latest;
   for (const QuarantinedReplica& replica : replicas) {
     const broker::BrokerId id(replica.broker);
+    if (latest.IsOlderThan(replica.stored_start)) latest = replica.stored_start;
     state.recovered.brokers.push_back(id);
     if (Recency(replica) != best) continue;
     state.isr.push_back(id);
     state.registrations[id].log_dir_id = replica.log_dir_id;
   }
+  if (latest.epoch != broker::kNoEpoch) state.start = latest.start;
+  // A log whose records were all deleted has no epoch, and a replica applies no start of an older one than it stored.
+  state.leader_epoch = state.recovered.epoch = std::max(state.leader_epoch, latest.epoch + 1);
   return cluster::EncodePartitionState(state);
 }
 
@@ -101,7 +106,7 @@ bool AddQuarantineReport(int32_t broker, const std::string& report, QuarantinedT
   topic->name = decoded->topic;
   for (const auto& [index, log] : decoded->partitions)
     topic->partitions[index].push_back(
-        {broker, decoded->log_dir_id, log.last_epoch.value(), log.end_offset, log.bytes});
+        {broker, decoded->log_dir_id, log.last_epoch.value(), log.end_offset, log.bytes, log.stored_start});
   return true;
 }
 

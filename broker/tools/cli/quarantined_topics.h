@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/cluster/losses.h"
+#include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
 #include "coordinator/client/types.h"
 
@@ -19,6 +20,7 @@ struct QuarantinedReplica {
   int32_t last_epoch = -1;
   int64_t end_offset = -1;
   int64_t bytes = 0;
+  broker::StoredStart stored_start = {};
 };
 
 // What all brokers report of one topic id.

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -70,7 +71,7 @@ TEST_F(FullDiskTest, AFollowerLeavesTheInSyncSetAndReturns) {
   EXPECT_EQ(Write(), ErrorCode::kNone);
   EXPECT_EQ(cluster_.State()->isr.size(), 2u);
   // It still follows deletions.
-  ASSERT_EQ(cluster_.Replica(1)->DeleteBelow(1), ErrorCode::kNone);
+  ASSERT_EQ(cluster_.Replica(1)->start().DeleteBelow(1), ErrorCode::kNone);
   cluster_.Run(absl::Seconds(2));
   EXPECT_EQ(cluster_.Replica(3)->log()->start_offset(), 1);
   Free(3);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/handlers/records/fetch.h"
 #include "broker/model/record_batch.h"
+#include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::handlers {
@@ -177,7 +178,7 @@ TEST_F(FetchSessionTest, B36FollowsTheLogStart) {
   EXPECT_EQ(Ask(&a_, {{0, 1}}), "0:0..1");
   b_.request.min_bytes = b_.request.max_wait_ms = 1000;
   EXPECT_EQ(Ask(&b_), "waits");
-  ASSERT_EQ(cluster_.Replica(1)->DeleteBelow(1), ErrorCode::kNone);
+  ASSERT_EQ(cluster_.Replica(1)->start().DeleteBelow(1), ErrorCode::kNone);
   EXPECT_EQ(Ask(&a_), "0:1..1");
   EXPECT_EQ(b_.reply, "0:OFFSET_OUT_OF_RANGE");
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/model/record_batch.h"
+#include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::handlers {
@@ -120,7 +121,7 @@ TEST_F(ReadReplicaTest, AFollowerLeavesOffsetsOutsideItsLogToTheLeader) {
   EXPECT_FALSE(fetched_.has_value());
   Settle();
   EXPECT_EQ(fetched_, Fetched{.sent_to = 1});
-  cluster_.Replica(1)->DeleteBelow(1);
+  cluster_.Replica(1)->start().DeleteBelow(1);
   Settle();
   EXPECT_EQ(Read(2), Fetched{.sent_to = 1});
   EXPECT_EQ(Read(1), Fetched{.error = ErrorCode::kOffsetOutOfRange});

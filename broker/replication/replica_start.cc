@@ -1,0 +1,201 @@
+#include "broker/replication/replica_start.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/cluster/link_image.h"
+#include "broker/cluster/mixed_cluster.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::replication {
+
+bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in_force) {
+  in_force_ = feature_in_force;
+  agreed_ = {};
+  // An image that is behind this replica may show the start from before a rewind.
+  if (!state.start.has_value() || state.leader_epoch < log().stored_start().epoch) return true;
+  agreed_ = {state.leader_epoch, *state.start};
+  if (!pending()) return true;
+  const bool at_once = state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
+                       agreed_.start.deleted > log().stored_start().start.deleted ||
+                       partition_.directory()->image().links().Following(partition_.topic_id()) != nullptr;
+  return !at_once || Apply();
+}
+
+bool ReplicaStart::pending() const {
+  return agreed_.epoch != kNoEpoch && (offset() > log().start_offset() || agreed_.start != log().stored_start().start);
+}
+
+bool ReplicaStart::Apply() {
+  if (!partition_.directory()->is_open() || !partition_.Intact()) return offset() <= log().start_offset();
+  // Only a leader of an earlier epoch can be behind the agreed start.
+  if (offset() > partition_.high_watermark() && partition_.role() == Partition::Role::kLeader) partition_.Rest();
+  // After a shortage the records still go, and pending() has the value stored later.
+  if (agreed_.start != log().stored_start().start) {
+    if (absl::Status status = log().SetStoredStart(agreed_); !status.ok())
+      partition_.FatalUnlessShortage(std::move(status));
+  }
+  if (!partition_.directory()->is_open()) return false;
+  if (offset() > log().end_offset())
+    return partition_.StartAnewAt(offset(), "all its records were deleted") == Partition::Taken::kMoved;
+  return offset() <= log().start_offset() || RaiseTo(offset());
+}
+
+bool ReplicaStart::RaiseTo(int64_t offset) {
+  const int64_t bytes = log().size_bytes();
+  absl::Status status = log().RaiseStart(offset);
+  if (!status.ok()) {
+    partition_.FatalUnlessShortage(std::move(status));
+    return false;
+  }
+  if (in_force_ && log().size_bytes() < bytes) {
+    partition_.LogInfo("deleted segments (log start offset)",
+                       absl::StrCat(bytes - log().size_bytes(), " bytes; the log starts at offset ", offset));
+  }
+  OnRaised();
+  return true;
+}
+
+void ReplicaStart::OnRaised() {
+  if (log().start_offset() > partition_.high_watermark_) {
+    partition_.high_watermark_ = log().start_offset();
+    log().SettleMarkers(partition_.high_watermark_);
+  }
+  partition_.syncs_.SyncStart();
+  partition_.Notify(PartitionObserver::Change::kStart);
+}
+
+void ReplicaStart::LogDeletion(const log::DeletedSegments& deleted) {
+  if (deleted.count == 0) return;
+  partition_.LogInfo(absl::StrCat("deleted segments (", deleted.cause, ")"),
+                     absl::StrCat(deleted.count, " segments, ", deleted.bytes, " bytes; the log starts at offset ",
+                                  log().start_offset()));
+}
+
+void ReplicaStart::Retain() {
+  const int64_t start = log().start_offset();
+  if (pending() && partition_.role() != Partition::Role::kNone && (offset() > log().end_offset() || !Apply())) return;
+  const int64_t now_ms = partition_.surroundings_->clock->WallMillis();
+  absl::StatusOr<log::DeletedSegments> deleted;
+  // A replica that has had no role yet does not know whether the feature is in force.
+  if (in_force_ || partition_.epoch() == kNoEpoch) {
+    const log::Expiry expiry = log().FindExpired(partition_.high_watermark(), now_ms);
+    const bool full = partition_.directory()->log_files()->space()->full();
+    if (partition_.leadership_.has_value() && expiry.offset > offset()) {
+      partition_.leadership_->WantStart({.offset = expiry.offset}, /*urgent=*/full);
+      if (full) partition_.MaybeWantChange();
+      if (*expiry.cause != '\0') {
+        partition_.LogInfo(absl::StrCat("records expired (", expiry.cause, ")"),
+                           absl::StrCat("the log will start at offset ", expiry.offset));
+      }
+    }
+    // The ensemble may be away, so a full disk does not wait for it.
+    const bool for_itself = full && expiry.provable_offset > log().start_offset();
+    deleted = log().DeleteSegmentsBelow(for_itself ? expiry.provable_offset : 0);
+    if (for_itself && deleted.ok()) deleted->cause = "expired, and the disk is full";
+  } else {
+    deleted = log().Retain(partition_.high_watermark(), now_ms);
+  }
+  if (!deleted.ok()) return partition_.FatalUnlessShortage(deleted.status());
+  LogDeletion(*deleted);
+  if (log().start_offset() == start) return;
+  OnRaised();
+  // Otherwise the leader would go on sending consumers here for the deleted records.
+  if (partition_.role() == Partition::Role::kFollower && partition_.surroundings_->options->rack_aware_fetch)
+    partition_.surroundings_->on_moved(&partition_);
+}
+
+void ReplicaStart::Propose() {
+  const Leadership* const leadership = partition_.leadership();
+  if (leadership != nullptr && leadership->WantsToMoveStart(partition_.surroundings_->clock->Monotonic()))
+    partition_.surroundings_->on_wants_change(&partition_);
+}
+
+// ---- leading ----
+
+// Also in a mixed cluster, so that the first agreed start includes what was just deleted.
+void ReplicaStart::Want(const AgreedStart& start) {
+  partition_.leadership_->WantStart(start, /*urgent=*/true);
+  partition_.MaybeWantChange();
+}
+
+ErrorCode ReplicaStart::DeleteBelow(int64_t offset) {
+  if (!partition_.Intact()) return ErrorCode::kKafkaStorageError;
+  if (partition_.linked()) return ErrorCode::kPolicyViolation;
+  if (offset > partition_.high_watermark()) return ErrorCode::kOffsetOutOfRange;
+  const bool deletes = offset > log().start_offset();
+  if (deletes && !in_force_ && !RaiseTo(offset)) return ErrorCode::kKafkaStorageError;
+  if (deletes)
+    partition_.LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
+  partition_.syncs_.SyncStart();
+  Want({.offset = offset, .deleted = offset});
+  return ErrorCode::kNone;
+}
+
+int64_t ReplicaStart::low_watermark() const {
+  const Leadership* const leadership = partition_.leadership();
+  if (leadership == nullptr) return -1;
+  const int64_t own = log().synced_start_offset();
+  if (!in_force_) return leadership->low_watermark(own);
+  const AgreedStart& stored = log().stored_start().start;
+  return leadership->low_watermark(std::min(own, partition_.linked() ? stored.offset : stored.deleted));
+}
+
+void ReplicaStart::FollowSource(int64_t offset) {
+  SYNOD_CHECK(partition_.linked());
+  if (!partition_.directory()->is_open() || !partition_.Intact()) return;
+  if (offset > log().end_offset()) {
+    // The link goes on at once. The followers keep their logs until the start is agreed.
+    if (partition_.StartAnewAt(offset, "the link's source starts after its end") != Partition::Taken::kMoved) return;
+    partition_.leadership_->OnSkippedTo(offset, partition_.surroundings_->clock->Monotonic());
+    // As after an election, every waiting fetch must be judged again.
+    partition_.Notify(PartitionObserver::Change::kRole);
+  } else {
+    offset = std::min(offset, partition_.high_watermark());
+    if (offset <= (in_force_ ? this->offset() : log().start_offset())) return;
+    if (!in_force_ && !RaiseTo(offset)) return;
+  }
+  Want({.offset = offset});
+  partition_.Settle();
+}
+
+// ---- following ----
+
+Partition::Taken ReplicaStart::TakeOutOfRange(int64_t leader_start) {
+  if (!in_force_ || log().start_offset() == log().end_offset() || log().end_offset() <= offset())
+    return partition_.StartAnewAt(leader_start);
+  SLOG_INFO_LIMITED(
+      "{}: the leader's log starts at offset {}, above the agreed start {}, so this replica keeps its records and waits. "
+      "If that lasts, see \"Missing segments\" in docs/runbooks.md",
+      partition_.name().ToString(), leader_start, offset());
+  return Partition::Taken::kRefused;
+}
+
+Partition::Taken ReplicaStart::TakeLeaderStart(int64_t leader_start) {
+  using Taken = Partition::Taken;
+  if (!in_force_) {
+    const int64_t start = cluster::StartToFollow(leader_start, log().end_offset());
+    if (start <= log().start_offset()) return Taken::kNothing;
+    if (!RaiseTo(start)) return Taken::kRefused;
+    // Deleting segments may have stored the start already.
+    return log().synced_start_offset() == start ? Taken::kMoved : Taken::kNothing;
+  }
+  // Recovery finds missing segments, unless the checkpoint is gone too or an earlier release has accepted the loss.
+  // With retention, the replica may have erased these records on a full disk, and the agreed start will pass them.
+  const TopicSettings& settings = log().settings();
+  const bool expires = settings.delete_old && (settings.retention_ms >= 0 || settings.retention_bytes >= 0);
+  const int64_t from = std::max(leader_start, offset());
+  if (expires || agreed_.epoch == kNoEpoch || from >= log().start_offset() || log().size_bytes() == 0)
+    return Taken::kNothing;
+  SLOG_ERROR("{}: offsets {} to {} are missing here, although nobody has deleted them", partition_.name().ToString(),
+             from, log().start_offset() - 1);
+  ++partition_.rewrites_;
+  absl::Status status = log().LowerStart(from);
+  if (status.ok()) return Taken::kMoved;
+  partition_.FatalUnlessShortage(std::move(status));
+  return Taken::kRefused;
+}
+
+}  // namespace synod::broker::replication

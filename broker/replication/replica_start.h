@@ -1,0 +1,64 @@
+// Where a replica's log starts: what the leader proposes to erase, and what each replica then erases (B39).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/model/agreed_start.h"
+#include "broker/model/error_code.h"
+#include "broker/replication/partition.h"
+
+namespace synod::broker::replication {
+
+// Loop thread only. The partition owns it.
+// Invariant: while the feature is in force, it erases only below the agreed start, except on a full disk and when a link
+// skips ahead. No other replica follows those exceptions.
+class ReplicaStart {
+ public:
+  explicit ReplicaStart(Partition* partition) : partition_(*partition) {}
+
+  // Call before the replica leads or follows under `state`. Deletions and a new leader epoch take effect at once, and
+  // expiry with the next Retain. False: the log must start again, and cannot yet.
+  bool OnState(const cluster::PartitionState& state, bool feature_in_force);
+  // False in a mixed cluster (cluster/mixed_cluster.h).
+  bool is_agreed() const { return in_force_; }
+  // The agreed start, or 0.
+  int64_t offset() const { return agreed_.start.offset; }
+  // Retain would apply an agreed start.
+  bool pending() const;
+
+  // Erases below the agreed start. A leader also asks to raise that past what retention allows.
+  void Retain();
+  // Has the leader write what Retain has asked for. Called for many partitions at once, which share the write.
+  void Propose();
+
+  // ---- leading ----
+  // DeleteRecords. kOffsetOutOfRange: beyond the high watermark.
+  ErrorCode DeleteBelow(int64_t offset);
+  // No failover brings back a record below it, and no registered replica serves one; -1: a replica has not said (B34).
+  int64_t low_watermark() const;
+  // Deletes the committed records below `offset`, or starts over there if the log ends earlier. REQUIRES: linked().
+  void FollowSource(int64_t offset);
+
+  // ---- following ----
+  // The leader's log starts after the end of this one.
+  Partition::Taken TakeOutOfRange(int64_t leader_start);
+  // The leader has accepted this log's offset. kNothing: there is nothing to do.
+  Partition::Taken TakeLeaderStart(int64_t leader_start);
+
+ private:
+  log::PartitionLog& log() const { return *partition_.log(); }
+  bool Apply();
+  // Moves this log's start, and tells whoever cares. False: it failed.
+  bool RaiseTo(int64_t offset);
+  void OnRaised();
+  void Want(const AgreedStart& start);
+  void LogDeletion(const log::DeletedSegments& deleted);
+
+  Partition& partition_;
+  StoredStart agreed_;  // by the last state that had one
+  bool in_force_ = false;
+};
+
+}  // namespace synod::broker::replication
