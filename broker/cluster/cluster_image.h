@@ -101,6 +101,9 @@ struct PartitionState {
   int64_t eligible_offset = 0;    // a high watermark: an eligible replica whose log ends below it is outdated
   bool unclean_accepted = false;  // an operator asked for the election of `unclean_epoch` (B32)
   std::optional<AgreedStart> start = {};  // nullopt: not agreed yet (B39)
+  // A planned change of the leader waits until this replica has all that the leader acknowledged (B41).
+  BrokerId successor = kNoBroker;
+  bool successor_is_ready = false;
   bool operator==(const PartitionState&) const = default;
 };
 

@@ -87,6 +87,11 @@ std::optional<PartitionState> ParseCompactState(std::string_view data) {
         start.deleted > start.offset) {
       return std::nullopt;
     }
+    if (in.Literal(R"(,"handover":[)")) {
+      if (!in.Identifier(&state.successor)) return std::nullopt;
+      state.successor_is_ready = in.Literal(",1]");
+      if (!state.successor_is_ready && !in.Literal(",0]")) return std::nullopt;
+    }
   }
   if (!in.Literal("}") || !in.OnlySpacesFollow()) return std::nullopt;
   return state;

@@ -50,14 +50,16 @@ std::string EncodeLoss(const Loss& loss) {
                       {"from_offset", range.from_offset},
                       {"end_offset", range.end_offset}});
   }
-  return Text({{"version", 1},
+  Json json = {{"version", 1},
                {"kind", loss.kind},
                {"broker", loss.broker.value()},
                {"time_ms", loss.time_ms},
                {"reason", loss.reason.substr(0, Loss::kMaxReasonBytes)},
                {"partitions", std::move(ranges)},
                {"omitted", loss.omitted + static_cast<int64_t>(loss.ranges.size() - listed)},
-               {"acknowledged", loss.acknowledged}});
+               {"acknowledged", loss.acknowledged}};
+  if (loss.possible) json["possible"] = true;
+  return Text(json);
 }
 
 absl::StatusOr<Loss> DecodeLoss(std::string_view id, std::string_view data, int32_t version) {
@@ -73,6 +75,8 @@ absl::StatusOr<Loss> DecodeLoss(std::string_view id, std::string_view data, int3
   const Parsed* const acknowledged = Member(json, "acknowledged");
   if (acknowledged == nullptr || !acknowledged->is_boolean()) return Wrong("\"acknowledged\" must be true or false");
   loss.acknowledged = acknowledged->get<bool>();
+  const Parsed* const possible = Member(json, "possible");
+  loss.possible = possible != nullptr && *possible == true;
   const Parsed* const ranges = Member(json, "partitions");
   if (ranges == nullptr || !ranges->is_array()) return Wrong("\"partitions\" must be an array");
   for (const Parsed& item : *ranges) {

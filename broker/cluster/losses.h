@@ -54,7 +54,8 @@ struct Loss {
   std::vector<LostRange> ranges = {};  // the first kMaxRanges; empty: it is not about partitions
   int64_t omitted = 0;                 // further partitions; of the overflow entry: the entries that it replaces
   bool acknowledged = false;
-  int32_t version = 0;  // of the znode
+  int32_t version = 0;    // of the znode
+  bool possible = false;  // nobody can tell whether an acknowledged record is missing
 
   // Lists the range, or counts it in `omitted`.
   void Add(LostRange range);

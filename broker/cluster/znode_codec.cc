@@ -160,6 +160,13 @@ absl::Status ReadAgreedStart(const Parsed& json, PartitionState* state) {
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "deleted_offset", &start.deleted));
   if (start.deleted < 0 || start.deleted > start.offset)
     return Wrong("\"deleted_offset\" is not between 0 and \"start_offset\"");
+  const Parsed* const handover = Member(json, "handover");
+  if (handover == nullptr) return absl::OkStatus();
+  int32_t successor = 0;
+  if (!handover->is_array() || handover->size() < 2 || !ToInt32((*handover)[0], &successor) || successor < 0)
+    return Wrong("\"handover\" is not [broker, ready]");
+  state->successor = BrokerId(successor);
+  state->successor_is_ready = (*handover)[1] == 1;
   return absl::OkStatus();
 }
 
@@ -308,6 +315,8 @@ std::string EncodePartitionState(const PartitionState& state) {
   // Trailing spaces keep the size constant, because an ensemble at its memory limit refuses only writes that add data.
   const size_t size = text.size() + kStartBytes;
   absl::StrAppend(&text, R"(,"start_offset":)", state.start->offset, R"(,"deleted_offset":)", state.start->deleted);
+  if (state.successor != kNoBroker)
+    absl::StrAppend(&text, R"(,"handover":[)", state.successor.value(), state.successor_is_ready ? ",1]" : ",0]");
   text += '}';
   text.resize(std::max(size, text.size()), ' ');
   return text;

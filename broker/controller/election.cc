@@ -152,6 +152,8 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   const Candidates candidates(partition, brokers, rules);
   PartitionState next = now;
   next.leader_epoch = std::max(now.leader_epoch + 1, rules.epoch_floor);
+  next.successor = kNoBroker;
+  next.successor_is_ready = false;
   std::erase_if(next.eligible, [&](const auto& replica) { return !Contains(partition.replicas, replica.first); });
   next.leader = candidates.ChooseLeader();
   if (next.leader == kNoBroker && now.unused) {

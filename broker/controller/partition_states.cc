@@ -12,6 +12,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/comparison_rule.h"
+#include "broker/controller/handover.h"
 #include "broker/controller/recovery_rule.h"
 #include "broker/controller/state_change.h"
 #include "coordinator/base/check.h"
@@ -101,6 +102,10 @@ void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
   // Whether an unclean election is allowed may have changed.
   for (const std::string& name : delta.topic_configs) ExamineTopic(name);
   for (const std::string& name : delta.recoveries) ExamineTopic(name);
+  // A lower min.insync.replicas may let a reassignment complete, after a handover.
+  if (delta.broker_configs) {
+    for (const auto& [name, topic] : image_->topics()) ExamineTopic(name);
+  }
   if ((delta.features || !delta.brokers.empty()) &&
       compares_logs_ != cluster::IsInForce(*image_, cluster::kLogComparisonFeature)) {
     compares_logs_ = !compares_logs_;
@@ -120,7 +125,8 @@ void PartitionStates::Prefer(const TopicPartition& partition) {
 bool PartitionStates::Settled(const TopicPartition& partition) const {
   if (Held(partition)) return false;
   const Decision decision = Next(partition, false);
-  return !decision.state.has_value() && !decision.awaits_reports;
+  return !decision.state.has_value() && !decision.awaits_reports &&
+         (!decision.awaits_time || image_->partition(partition)->state->leader == kNoBroker);
 }
 
 void PartitionStates::Examine(const TopicPartition& partition, bool urgent) {
@@ -156,14 +162,18 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
     return {FirstState(*partition, image_->brokers(), std::max(floor, image_->epoch_floor()))};
   const cluster::ClusterImage::Elections& asked = image_->elections();
   ElectionRules rules;
-  rules.preferred = preferred || asked.preferred.count(name) != 0;
+  rules.preferred =
+      preferred || asked.preferred.count(name) != 0 || partition->state->successor == partition->replicas.front();
   rules.new_epoch = NeedsNewEpoch(name, *partition->state) || partition->state->leader_epoch < floor;
   rules.epoch_floor = floor;
   rules.compare_logs = compares_logs_;
   rules.requested = asked.unclean.count(name) != 0;
   Decision decision{NextState(*partition, image_->brokers(), rules)};
   ForgetPositionIfRewound(*image_, name, &decision.state);
-  if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) return decision;
+  if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) {
+    HandOver(name, &decision);
+    return decision;
+  }
   const bool unclean = rules.requested || config_.Settings(name.topic).unclean_leader_election;
   if (compares_logs_ && !partition->state->unused) {
     // Brokers report once the state has no leader.
@@ -181,16 +191,13 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
 bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean,
                               Decision* decision) const {
   const PartitionInfo& partition = *image_->partition(name);
-  const auto wait = absent_waits_.find(name);
-  const bool over =
-      wait != absent_waits_.end() && wait->second.over && wait->second.epoch == partition.state->leader_epoch;
   const ReplicaReports reports = ReportsOn(*image_, name);
   const std::optional<Comparison> comparison =
       CompareLogs(partition, reports, image_->brokers(), GivenUpFor(*image_, name.topic), unclean,
-                  over ? Absence::kWaitIsOver : AbsenceUnder(*options_));
+                  WaitIsOver(name) ? Absence::kWaitIsOver : AbsenceUnder(*options_));
   if (!comparison.has_value()) return false;
   decision->awaits_reports = rules.requested && comparison->awaits_reports;
-  decision->awaits_absent = comparison->depends_on_wait;
+  decision->awaits_time = comparison->depends_on_wait;
   if (comparison->current.empty()) return true;
   decision->state = StateAfter(*comparison, partition, reports, image_->brokers(), rules);
   ForgetPositionIfRewound(*image_, name, &decision->state);
@@ -204,15 +211,39 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
   return true;
 }
 
-void PartitionStates::AwaitAbsent(const TopicPartition& name, bool needed) {
-  if (!needed) return void(absent_waits_.erase(name));
-  const LeaderEpoch epoch = image_->partition(name)->state->leader_epoch;
-  AbsentWait& wait = absent_waits_[name];
-  if (wait.number != 0 && wait.epoch == epoch) return;
-  wait = {epoch, ++absent_waits_begun_};
-  mandate_->After(options_->absent_replica_wait, [this, name, number = wait.number] {
-    const auto found = absent_waits_.find(name);
-    if (found == absent_waits_.end() || found->second.number != number) return;
+void PartitionStates::HandOver(const TopicPartition& name, Decision* decision) const {
+  const PartitionInfo& partition = *image_->partition(name);
+  std::optional<PartitionState> next = decision->state;
+  // Reassignments writes that state, together with the assignment.
+  if (!next.has_value() && Contains(partition.removing, partition.state->leader)) {
+    if (const auto finished = FinishReassignment(partition, image_->brokers(), config_.Settings(name.topic)))
+      next = finished->state;
+  }
+  if (!next.has_value()) {
+    decision->state = WithSuccessor(*partition.state, kNoBroker, /*ready=*/false);
+  } else if (AwaitsHandover(partition, *next, image_->brokers())) {
+    decision->state = WithSuccessor(*partition.state, next->leader, /*ready=*/WaitIsOver(name));
+    decision->awaits_time = true;
+  }
+}
+
+bool PartitionStates::WaitIsOver(const TopicPartition& name) const {
+  const PartitionState& state = *image_->partition(name)->state;
+  const auto wait = waits_.find(name);
+  return wait != waits_.end() && wait->second.over && wait->second.epoch == state.leader_epoch &&
+         wait->second.leader == state.leader;
+}
+
+void PartitionStates::AwaitTime(const TopicPartition& name, bool needed) {
+  if (!needed) return void(waits_.erase(name));
+  const PartitionState& state = *image_->partition(name)->state;
+  TimedWait& wait = waits_[name];
+  if (wait.number != 0 && wait.epoch == state.leader_epoch && wait.leader == state.leader) return;
+  wait = {state.leader_epoch, state.leader, ++waits_begun_};
+  const absl::Duration delay = state.leader == kNoBroker ? options_->absent_replica_wait : kHandoverTimeout;
+  mandate_->After(delay, [this, name, number = wait.number] {
+    const auto found = waits_.find(name);
+    if (found == waits_.end() || found->second.number != number) return;
     found->second.over = true;
     Examine(name, true);
   });
@@ -227,7 +258,8 @@ void PartitionStates::NoteLoss(const TopicPartition& name, const Decision& decis
             .kind = cluster::kUncleanElectionLoss,
             .time_ms = clock_->WallMillis(),
             .reason = std::string(decision.loss),
-            .acknowledged = decision.loss == kElectionRequested};
+            .acknowledged = decision.loss == kElectionRequested,
+            .possible = true};
   }
   loss.Add({name, decision.leader_end});
 }
@@ -257,7 +289,7 @@ void PartitionStates::Pump() {
     holds_.erase(name);
     const bool preferred = preferred_.erase(name) != 0;
     const Decision decision = Next(name, preferred);
-    AwaitAbsent(name, decision.awaits_absent);
+    AwaitTime(name, decision.awaits_time);
     if (decision.state.has_value()) Add(name, *decision.state, &batch);
     if (!decision.loss.empty()) NoteLoss(name, decision, &batch);
   }

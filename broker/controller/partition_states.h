@@ -50,13 +50,15 @@ class PartitionStates {
   struct Decision {
     std::optional<cluster::PartitionState> state = {};  // nullopt: it stays
     bool awaits_reports = false;                        // a requested election does
-    bool awaits_absent = false;                         // the result depends on synod.absent.replica.wait.ms
+    bool awaits_time = false;                           // the result depends on the end of a TimedWait
     std::string_view loss = {};                         // why `state` may lose records; empty: it does not
     int64_t leader_end = -1;                            // of the new leader's log, if that was reported
   };
-  // It begins when only the absence of a broker keeps the partition from a leader.
-  struct AbsentWait {
+  // It begins when only the absence of a broker keeps the partition from a leader (B31), or when a leader is to hand
+  // over (B41).
+  struct TimedWait {
     LeaderEpoch epoch = kNoEpoch;
+    BrokerId leader = kNoBroker;
     uint64_t number = 0;
     bool over = false;
   };
@@ -77,7 +79,10 @@ class PartitionStates {
   Decision Next(const TopicPartition& name, bool preferred) const;
   // For a partition without a leader. False: there are no logs to compare.
   bool Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean, Decision* decision) const;
-  void AwaitAbsent(const TopicPartition& name, bool needed);
+  // For a partition that has a leader: makes a planned change of it wait for the successor.
+  void HandOver(const TopicPartition& name, Decision* decision) const;
+  void AwaitTime(const TopicPartition& name, bool needed);
+  bool WaitIsOver(const TopicPartition& name) const;
   void NoteLoss(const TopicPartition& name, const Decision& decision, Batch* batch) const;
   void PumpSoon(absl::Duration delay);
   void Pump();
@@ -99,8 +104,8 @@ class PartitionStates {
   absl::btree_map<TopicPartition, Hold> holds_;
   absl::btree_map<TopicPartition, BrokerId> unclean_logged_;    // new leaders, until their write is done
   absl::btree_map<TopicPartition, LeaderEpoch> unassigned_in_;  // the epoch in which it lost a replica (B21)
-  absl::btree_map<TopicPartition, AbsentWait> absent_waits_;
-  uint64_t absent_waits_begun_ = 0;
+  absl::btree_map<TopicPartition, TimedWait> waits_;
+  uint64_t waits_begun_ = 0;
   size_t batch_size_;
   size_t in_flight_ = 0;
   bool pump_due_ = false;

@@ -7,6 +7,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
+#include "broker/controller/handover.h"
 #include "broker/controller/state_change.h"
 
 namespace synod::broker::controller {
@@ -90,6 +91,8 @@ void Reassignments::Finish(const std::string& name) {
     std::optional<PartitionInfo> done = FinishReassignment(partition, image_->brokers(), settings);
     const TopicPartition moved{name, static_cast<int32_t>(i)};
     if (!done.has_value() || !image_->trusted(moved)) continue;
+    // PartitionStates begins the handover.
+    if (AwaitsHandover(partition, *done->state, image_->brokers())) continue;
     ++finished;
     events.push_back({moved.ToString(), "reassignment completed", "replicas " + ToString(done->replicas)});
     if (done->state != partition.state) {

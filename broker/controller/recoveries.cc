@@ -141,7 +141,8 @@ bool Recoveries::Recover(const std::string& name, const cluster::TopicInfo& topi
   cluster::Loss loss{.kind = cluster::kLeftOutLoss,
                      .time_ms = clock_->WallMillis(),
                      .reason = "an operator had the partitions recovered without a broker that may have more records",
-                     .acknowledged = true};
+                     .acknowledged = true,
+                     .possible = true};
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     if (image_->trusted(partition)) continue;

@@ -19,8 +19,15 @@ namespace synod::broker::replication {
 // By the id of the topic: one deleted and created again starts from nothing.
 using HighWatermarks = std::map<std::pair<TopicId, int32_t>, int64_t>;
 
-absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks);
+struct HighWatermarksFile {
+  HighWatermarks marks;
+  // Partition::unacknowledged_from, of the logs that have such records. Written only by a graceful stop.
+  HighWatermarks unacknowledged = {};
+};
+
+absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks,
+                                 const HighWatermarks& unacknowledged = {});
 // Empty if there is no such file or it is damaged.
-HighWatermarks ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir);
+HighWatermarksFile ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir);
 
 }  // namespace synod::broker::replication

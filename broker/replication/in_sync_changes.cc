@@ -22,9 +22,9 @@ void InSyncChanges::Add(const TopicPartition& partition) {
   wanted_.insert(partition);
   const Partition* const replica = find_(partition);
   const Leadership* const leadership = replica == nullptr ? nullptr : replica->leadership();
-  const bool blocks_commits =
-      leadership != nullptr && (leadership->state().unused || !leadership->state().eligible.empty());
-  const bool sooner = blocks_commits && !std::exchange(urgent_, true) && !failing_;
+  const bool delays_producers = leadership != nullptr && (leadership->state().unused || leadership->hands_over() ||
+                                                          !leadership->state().eligible.empty());
+  const bool sooner = delays_producers && !std::exchange(urgent_, true) && !failing_;
   if (!writing_ && (!scheduled_ || sooner)) ScheduleNext();
 }
 

@@ -18,6 +18,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       lag_time_max_(beginning.lag_time_max),
       began_at_(beginning.now),
       first_log_start_(beginning.log_start),
+      acknowledged_end_(beginning.unacknowledged_from < 0 ? beginning.epoch_start : beginning.unacknowledged_from),
       synced_offset_(beginning.synced_offset),
       high_watermark_(beginning.high_watermark),
       now_(beginning.now) {
@@ -311,6 +312,12 @@ bool Leadership::OthersCanGoOn(int64_t leader_end) const {
   return others >= std::max(assignment_.min_insync_replicas, 2) && high_watermark_ >= leader_end;
 }
 
+bool Leadership::SuccessorIsReady() const {
+  const auto member = state_.registrations.find(state_.successor);
+  if (state_.successor_is_ready || member == state_.registrations.end()) return state_.successor_is_ready;
+  return acknowledged_end_ <= high_watermark_ || acknowledged_end_ <= CountedOffset(member->first, member->second);
+}
+
 bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* state) const {
   for (const auto& [id, log_dir_id] : state_.eligible) {
     const auto follower = followers_.find(id);
@@ -375,10 +382,11 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
   wanted.unused = false;
   const std::optional<AgreedStart> start = NextStart(now);
   if (same && !(state_.unused && leader_end > 0)) {
-    if (start == state_.start) return std::nullopt;
+    if (start == state_.start && SuccessorIsReady() == state_.successor_is_ready) return std::nullopt;
     wanted = state_;
   }
   wanted.start = start;
+  wanted.successor_is_ready = SuccessorIsReady();
   return wanted;
 }
 

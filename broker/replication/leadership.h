@@ -5,6 +5,7 @@
 // object lives as long as one leader epoch, because what a follower said in another epoch proves nothing in this one.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -45,6 +46,8 @@ class Leadership {
     absl::Duration lag_time_max;
     LeaderEpoch last_epoch = kNoEpoch;  // of the record before epoch_start
     int64_t log_start = 0;
+    // No record from here on was acknowledged by any leader; -1: not known.
+    int64_t unacknowledged_from = -1;
   };
   Leadership(BrokerId self, Beginning beginning, Assignment assignment);
 
@@ -52,6 +55,8 @@ class Leadership {
   // The log grew from `end_before`; followers that had all of it were caught up until now.
   void OnAppended(int64_t end_before, absl::Duration now);
   void OnSynced(int64_t synced_offset);
+  // A producer takes the records below `end` for written, whether or not they are replicated.
+  void OnAcknowledgedAlone(int64_t end) { acknowledged_end_ = std::max(acknowledged_end_, end); }
   // The records below `end` have the epochs of a link's source.
   void OnCopied(int64_t end) { copied_end_ = end; }
   // The log of a linked partition is empty, and starts at this higher offset.
@@ -85,6 +90,9 @@ class Leadership {
   bool under_min_insync() const { return static_cast<int32_t>(state_.isr.size()) < assignment_.min_insync_replicas; }
   bool under_replicated() const { return state_.isr.size() < assignment_.replicas.size(); }
   bool linked() const { return assignment_.linked; }
+  // Another replica is about to lead, so no record may be acknowledged before it is replicated (B41).
+  bool hands_over() const { return state_.successor != kNoBroker; }
+  int64_t unacknowledged_from() const { return std::max(high_watermark_, acknowledged_end_); }
   const cluster::PartitionState& state() const { return state_; }
   // In the present in-sync set, or in the one that is being written.
   bool InMaximalSet(BrokerId id) const;
@@ -106,7 +114,9 @@ class Leadership {
   // Whether it has a new agreed start to write, urgent or not.
   bool WantsToMoveStart(absl::Duration now) const { return NextStart(now) != state_.start; }
   // Whether a follower's fetch can lead to a change although no records are lost.
-  bool AwaitsFetches() const { return under_replicated() || (assignment_.agrees_start && !state_.start.has_value()); }
+  bool AwaitsFetches() const {
+    return under_replicated() || hands_over() || (assignment_.agrees_start && !state_.start.has_value());
+  }
   // Whether that would leave nobody but this replica in sync.
   bool WantsToStandAlone(int64_t leader_end, absl::Duration now) const {
     const std::optional<cluster::PartitionState> wanted = Wanted(leader_end, now);
@@ -143,6 +153,7 @@ class Leadership {
   };
   void SetState(cluster::PartitionState state);
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
+  bool SuccessorIsReady() const;
   bool OnlyMovesStart(cluster::PartitionState wanted) const;
   std::optional<AgreedStart> NextStart(absl::Duration now) const;
   // nullopt: a replica has yet to say where its log starts.
@@ -192,6 +203,7 @@ class Leadership {
   bool damaged_ = false;
   bool disk_full_ = false;  // since the last append
   int64_t copied_end_ = 0;
+  int64_t acknowledged_end_;
   int64_t synced_offset_;
   int64_t high_watermark_;
   absl::Duration now_;

@@ -25,7 +25,8 @@ std::string LossFileLine(const std::string& text) { return absl::StrFormat("%08x
 
 bool MayShareEntry(const cluster::Loss& a, const cluster::Loss& b) {
   return !a.ranges.empty() && !b.ranges.empty() &&
-         std::tie(a.kind, a.broker, a.reason, a.acknowledged) == std::tie(b.kind, b.broker, b.reason, b.acknowledged);
+         std::tie(a.kind, a.broker, a.reason, a.acknowledged, a.possible) ==
+             std::tie(b.kind, b.broker, b.reason, b.acknowledged, b.possible);
 }
 
 }  // namespace

@@ -49,10 +49,12 @@ bool RewindPermitted(const Partition& partition) {
 bool ReportTruncation(const Partition& partition, int64_t offset) {
   const log::PartitionLog& log = *partition.log();
   if (offset >= log.end_offset()) return true;
+  if (partition.unacknowledged_from() >= 0 && offset >= partition.unacknowledged_from()) return true;
   cluster::Loss loss = LossOfReplica(cluster::kTruncatedLoss, partition, offset, log.end_offset(), log.last_epoch());
   loss.reason = absl::StrCat("the leader lacks these records, which ",
                              offset < partition.high_watermark() ? "include committed ones" : "may have been committed",
                              "; the broker moves them to quarantine: see `synod topic quarantine`");
+  loss.possible = offset >= partition.high_watermark();
   loss.acknowledged = ElectionAcceptedSince(partition, log.last_epoch()) || RewindPermitted(partition);
   return partition.directory()->losses()->Report(std::move(loss));
 }
@@ -80,6 +82,7 @@ void ReportCorruptWal(const Partition& partition) {
   loss.reason = absl::StrCat("the write-ahead log in ", partition.directory()->path(),
                              " was corrupt, so these logs may lack their last acknowledged records, and no other "
                              "in-sync replica could be compared; check the disk");
+  loss.possible = true;
   partition.directory()->losses()->Report(std::move(loss));
 }
 
@@ -103,6 +106,7 @@ void ReportReplicasLost(const TopicPartition& name, const TopicId& id, LeaderEpo
   cluster::Loss loss = LossAt(cluster::kReplicasLostLoss, kNoBroker, id, {name, committed > 0 ? 0 : -1, committed},
                               absl::StrCat(epoch.value()));
   loss.reason = "the directory of every replica is missing or empty, so the partition starts again at offset 0";
+  loss.possible = committed <= 0;
   sink->Report(std::move(loss));
 }
 
@@ -113,7 +117,7 @@ void ReportLeftOut(const LogDirectory& directory, const TopicPartition& name, co
       "the partition was recovered without this broker, whose log may hold records that the leader lacks: see `synod "
       "topic quarantine`";
   // A recovery leaves out a log that may have the only copy of a record only at an operator's command.
-  loss.acknowledged = true;
+  loss.acknowledged = loss.possible = true;
   directory.losses()->Report(std::move(loss));
 }
 

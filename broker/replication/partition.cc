@@ -186,6 +186,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   leader_high_watermark_ = 0;
   ++surroundings_->counts.leaderships;
   const int64_t end = log_->end_offset();
+  unacknowledged_from_ = std::min(unacknowledged_from(), end);
   leadership_.emplace(state.leader,
                       Leadership::Beginning{.state = state,
                                             .epoch_start = end,
@@ -194,7 +195,8 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                             .now = surroundings_->clock->Monotonic(),
                                             .lag_time_max = surroundings_->options->replica_lag_time_max,
                                             .last_epoch = log_->last_epoch(),
-                                            .log_start = log_->start_offset()},
+                                            .log_start = log_->start_offset(),
+                                            .unacknowledged_from = unacknowledged_from_},
                       std::move(assignment));
   if (!IsSynced()) {
     Sync([this] {
@@ -238,6 +240,7 @@ void Partition::BeginOwnEpoch() {
 }
 
 void Partition::StopLeading() {
+  unacknowledged_from_ = linked() ? -1 : unacknowledged_from();
   leadership_.reset();
   AnswerAll(ErrorCode::kNotLeaderOrFollower);
 }
@@ -301,6 +304,12 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
   waits_.emplace(wait, std::move(done));
   Settle();
   return wait;
+}
+
+bool Partition::AcknowledgeAlone(int64_t end) {
+  if (!leadership_.has_value() || leadership_->hands_over()) return false;
+  leadership_->OnAcknowledgedAlone(end);
+  return true;
 }
 
 Partition::Wait Partition::WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done) {

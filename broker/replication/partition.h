@@ -128,6 +128,9 @@ class Partition {
   // Whether the cluster may count on any of its records (B23). A follower's high watermark does not show that, because
   // it also covers fetched records that are not synced yet.
   bool MayHaveReported() const;
+  // This replica appended the records from here on as a leader, and acknowledged none of them; -1: not known (B32).
+  int64_t unacknowledged_from() const { return leadership_ ? leadership_->unacknowledged_from() : unacknowledged_from_; }
+  void SetUnacknowledgedFrom(int64_t offset) { unacknowledged_from_ = offset; }
   // It leads, or may be elected for its log, so the cluster counts on its committed records even before their sync.
   void OnCandidate() { reported_ |= high_watermark_ > 0; }
 
@@ -162,6 +165,8 @@ class Partition {
   // this broker leads no more.
   using Wait = std::pair<int64_t, uint64_t>;
   Wait WhenReplicated(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
+  // Whether the records below `end` may be acknowledged without waiting for that (B41). If so, it notes that they are.
+  bool AcknowledgeAlone(int64_t end);
   void Forget(Wait wait) { waits_.erase(wait); }
   // As WhenReplicated: kNone when ReplicaStart::low_watermark has reached `offset` (B34).
   Wait WhenDeletedEverywhere(int64_t offset, absl::AnyInvocable<void(ErrorCode)> done);
@@ -276,6 +281,7 @@ class Partition {
   int64_t high_watermark_;
   bool reported_;                         // although own_offset() may be 0, as when a log was just opened
   int64_t leader_high_watermark_ = 0;     // as last fetched in this epoch
+  int64_t unacknowledged_from_ = -1;      // until a leader has accepted this log
   int64_t leader_purged_offset_ = 0;      // as last fetched
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // following: as the state says
   std::unique_ptr<LogDamage> damage_;

@@ -80,6 +80,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
                           answer.log_start_offset);
   }
   leader_high_watermark_ = answer.high_watermark;
+  unacknowledged_from_ = -1;
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
   if (taken != Taken::kNothing) return taken;
   if (!rewind_->NoteCompaction(answer.records.value_or(""), answer.compacted_offset, answer.high_watermark))

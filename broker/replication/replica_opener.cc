@@ -134,6 +134,8 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   const LeaderEpoch recovered_epoch = (*log)->last_epoch();
   Partition* const partition = parts_.hosted->Add(std::make_shared<Partition>(
       parts_.surroundings, directory, name, *std::move(log), high_watermark, closed.reported));
+  if (const auto from = directory->contents()->unacknowledged.extract({topic_id, name.partition}))
+    partition->SetUnacknowledgedFrom(from.mapped());
   // The partition may have removed a corrupt last batch (B33). All that the only in-sync replica had is committed,
   // unless it appended that batch in one of its last leader epochs: it commits nothing before its journal has the
   // epoch.

@@ -250,8 +250,10 @@ void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication:
   starts_.Appended(*partition, header);
   entry->base_offset = appended.base_offset;
   entry->log_append_time_ms = appended.append_time_ms;
-  if (answer->acks == kAcksAll || (answer->acks == 1 && !partition->directory()->Flush()))
-    answer->AwaitReplicas(partition, appended.last_offset + 1, entry);
+  const int64_t end = appended.last_offset + 1;
+  if (answer->acks == 0) return void(partition->AcknowledgeAlone(end));
+  if (answer->acks == kAcksAll || !partition->directory()->Flush() || !partition->AcknowledgeAlone(end))
+    answer->AwaitReplicas(partition, end, entry);
 }
 
 void Produce::RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const {

@@ -114,7 +114,9 @@ absl::Status LogDirectory::Open() {
   // directory for durable. What was seen here must not be undone by a power cut.
   if (files()->IsDirectory(path() + kReadyFolder)) SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
   SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
-  found.high_watermarks = ReadHighWatermarks(files(), path());
+  HighWatermarksFile stored = ReadHighWatermarks(files(), path());
+  found.high_watermarks = std::move(stored.marks);
+  if (found.clean) found.unacknowledged = std::move(stored.unacknowledged);
   SYNOD_RETURN_IF_ERROR(ReadLossEvidence(files(), path(), &found));
   std::unique_ptr<ReplicaJournal> journal = NewJournal();
   SYNOD_RETURN_IF_ERROR(journal->Load());

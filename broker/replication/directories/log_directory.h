@@ -54,6 +54,7 @@ class LogDirectory {
     std::set<TopicPartition> copies;             // left in kCopyFolder
     std::set<TopicPartition> ready;              // in kReadyFolder
     HighWatermarks high_watermarks;
+    HighWatermarks unacknowledged;       // see HighWatermarksFile; empty unless `clean`
     std::string losses;                  // the text of kLossesFile, until it is taken
     std::set<std::string> corrupt_wals;  // names of the write-ahead logs that a replay has set aside
     bool clean = false;                  // its logs were closed in order

@@ -54,6 +54,7 @@ JsonValue LossJson(const ListedLoss& loss) {
   return {{"id", loss.id.empty() ? JsonValue() : JsonValue(loss.id)},
           {"kind", loss.kind},
           {"acknowledged", loss.acknowledged},
+          {"possible", loss.possible},
           {"time_ms", loss.time_ms > 0 ? JsonValue(loss.time_ms) : JsonValue()},
           {"broker", NullIfNegative(loss.broker.value())},
           {"coordinator", NullIfNegative(loss.coordinator)},
@@ -70,7 +71,9 @@ std::string LossText(const ListedLoss& loss) {
   if (loss.broker != broker::kNoBroker) absl::StrAppend(&text, "  Broker: ", loss.broker.value(), "\n");
   if (!loss.ranges.empty()) absl::StrAppend(&text, "  Where:  ", Printable(cluster::DescribeRanges(loss)), "\n");
   if (loss.kind == cluster::kOverflowLoss) absl::StrAppend(&text, "  Losses: ", loss.omitted, "\n");
-  return absl::StrCat(text, "  Why:    ", Printable(loss.reason), "\n");
+  absl::StrAppend(&text, "  Why:    ", Printable(loss.reason), "\n");
+  if (loss.possible) absl::StrAppend(&text, "  Loss:   possible; no broker can tell whether a record was acknowledged\n");
+  return text;
 }
 
 int ListLosses(Environment& env) {

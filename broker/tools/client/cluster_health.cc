@@ -144,6 +144,7 @@ std::string LossSummary(const ClusterHealth& cluster) {
                                       .omitted = latest->omitted + std::ssize(latest->ranges) - 1};
     absl::StrAppend(&text, " (", broker::cluster::DescribeRanges(first), ")");
   }
+  if (latest->possible) absl::StrAppend(&text, ", a possible loss");
   return absl::StrCat(
       count, count == 1 ? " data loss is not acknowledged: " : " data losses are not acknowledged; the latest: ",
       Printable(text.substr(0, kMaxLossShown)), ".");

@@ -109,6 +109,7 @@ Json LossesJson(const absl::StatusOr<std::vector<broker::cluster::Loss>>& losses
     list.push_back({{"id", loss->id},
                     {"kind", loss->kind},
                     {"acknowledged", loss->acknowledged},
+                    {"possible", loss->possible},
                     {"time_ms", loss->time_ms > 0 ? Json(loss->time_ms) : Json()},
                     {"broker_id", NullIfNegative(loss->broker.value())},
                     {"partitions", broker::cluster::DescribeRanges(*loss)},
