@@ -67,6 +67,7 @@ struct ClusterImage::Parts {
   LinkImage links;
   LossList losses;
   std::map<std::string, int64_t> topic_czxids;
+  std::map<std::string, int64_t> disk_counters;  // by path
 
   // Takes in one znode. nullopt and an error become the same: there is none.
   void Take(const ZnodeChange& change, ImageDelta* delta);
@@ -301,6 +302,8 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kLoss:
       return losses.Take(path.name, change, delta);
+    case Kind::kDiskCounter:  // no delta, because only its broker reads it, when it opens the directory
+      return SetOrErase(&disk_counters, change.path, ValueOf(change, DecodeDiskCounter(change.data.value_or(""))));
     case Kind::kClusterId:
       cluster_id = ValueOf(change, DecodeClusterId(change.data.value_or(""))).value_or("");
       if (expected_cluster_id.empty()) expected_cluster_id = cluster_id;
@@ -446,6 +449,11 @@ const LinkImage& ClusterImage::links() const { return parts_->links; }
 const LossList& ClusterImage::losses() const { return parts_->losses; }
 bool ClusterImage::has_topic_config(const std::string& topic) const { return parts_->topic_configs.contains(topic); }
 const std::map<TopicId, Tombstone>& ClusterImage::tombstones() const { return parts_->tombstones; }
+std::optional<int64_t> ClusterImage::disk_counter(BrokerId broker, std::string_view directory_id) const {
+  const int64_t* const counter = Find(parts_->disk_counters, DiskCounterPath(broker, directory_id));
+  return counter == nullptr ? std::nullopt : std::optional(*counter);
+}
+
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }
 
 bool ClusterImage::deleted(const TopicId& id) const {

@@ -285,6 +285,8 @@ class ClusterImage {
   const QuarantineReports& quarantine_reports() const;
   // A topic of this name disappeared without a tombstone, as this image saw or a broker reports.
   bool quarantined(const std::string& topic) const;
+  // What the broker last published for this log directory (B40); nullopt: nothing.
+  std::optional<int64_t> disk_counter(BrokerId broker, std::string_view directory_id) const;
   // ---- lost history (K11) ----
   const ImageHistory& history() const;
   // The stamp of the topic's states. It changes with the history, and when the topic's znode is created again.

@@ -53,6 +53,15 @@ int64_t HistoryFloorOf(std::string_view cluster_id_data) {
   return floor >= 0 && floor <= kMaxHistoryFloor ? floor : 0;
 }
 
+std::string EncodeDiskCounter(int64_t counter) { return absl::StrCat(absl::Dec(counter, absl::kZeroPad18)); }
+
+absl::StatusOr<int64_t> DecodeDiskCounter(std::string_view data) {
+  int64_t counter = 0;
+  if (data.size() != EncodeDiskCounter(0).size() || !absl::SimpleAtoi(std::string(data), &counter) || counter < 0)
+    return Wrong("the data is not a counter of 18 digits");
+  return counter;
+}
+
 std::string EncodeHistoryMark(const HistoryMark& mark) {
   return absl::StrCat(std::string(kMarkPrefix), mark.number, ",", mark.history.mzxid, ",", mark.history.floor, ",",
                       mark.history.mtime_ms, ",", mark.zxid, std::string(kMarkSuffix));

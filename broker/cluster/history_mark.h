@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/statusor.h"
 #include "broker/cluster/store.h"
 #include "broker/model/ids.h"
 
@@ -47,6 +48,10 @@ int64_t NextHistoryFloor(int64_t wall_ms, int64_t zxid);
 // /cluster/id with the member "floor", and that member: 0 if it is missing or invalid.
 std::string EncodeClusterIdWithFloor(const std::string& id, int64_t floor);
 int64_t HistoryFloorOf(std::string_view cluster_id_data);
+
+// The data of DiskCounterPath (B40). Its size is constant, so that an ensemble at its memory limit takes it.
+std::string EncodeDiskCounter(int64_t counter);
+absl::StatusOr<int64_t> DecodeDiskCounter(std::string_view data);
 
 // As the entry of a line of the replica journal. Older releases read it as "no entry".
 std::string EncodeHistoryMark(const HistoryMark& mark);

@@ -23,6 +23,7 @@ inline constexpr char kUncleanElectionLoss[] = "unclean-election";    // a leade
 inline constexpr char kTruncatedLoss[] = "truncated";                 // records that the leader lacks were set aside
 inline constexpr char kReplicasLostLoss[] = "replicas-lost";          // every replica is gone
 inline constexpr char kShortLogLoss[] = "short-log";                  // the only log lost its end
+inline constexpr char kOutdatedDiskLoss[] = "outdated-disk";          // the leader's disk is an earlier copy
 inline constexpr char kCorruptRecordsLoss[] = "corrupt-records";      // there is no other copy
 inline constexpr char kLeftOutLoss[] = "left-out";                    // a log that a recovery did not use
 inline constexpr char kTopicVanishedLoss[] = "topic-vanished";        // quarantined without a tombstone

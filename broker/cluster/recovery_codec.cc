@@ -112,7 +112,7 @@ absl::StatusOr<JournalEntry> DecodeJournalEntry(std::string_view data) {
 }
 
 std::string EncodeRecoveryReport(const RecoveryReport& report) {
-  std::vector<std::string> lines, starts;
+  std::vector<std::string> lines, starts, outdated;
   lines.reserve(report.partitions.size());
   for (const auto& [index, replica] : report.partitions) {
     std::string line = absl::StrCat("[", index, ",", replica.last_epoch.value(), ",", replica.end_offset, ",",
@@ -126,6 +126,7 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
                       absl::StrJoin(replica.earlier_epochs, ",", format), "]");
     }
     lines.push_back(line + "]");
+    if (replica.outdated) outdated.push_back(absl::StrCat(index));
     if (stored.epoch != kNoEpoch) {
       starts.push_back(
           absl::StrCat("[", index, ",", stored.epoch.value(), ",", stored.start.offset, ",", stored.start.deleted, "]"));
@@ -136,7 +137,7 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
   };
   return absl::StrCat(R"({"version":1,"czxid":)", report.czxid, R"(,"zxid":)", report.zxid, R"(,"limit":)",
                       report.limit, R"(,"partitions":[)", absl::StrJoin(lines, ","), "]", optional("starts", starts),
-                      "}");
+                      optional("outdated", outdated), "}");
 }
 
 absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
@@ -156,6 +157,10 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
   for (const JsonReader::Value& line : in.Array(in.OptionalList("starts"))) {
     const auto replica = report.partitions.find(in.Int32(in.At(line, 0), 0));
     if (replica != report.partitions.end()) replica->second.stored_start = in.Start(line);
+  }
+  for (const JsonReader::Value& index : in.Array(in.OptionalList("outdated"))) {
+    const auto replica = report.partitions.find(in.Int32(index, 0));
+    if (replica != report.partitions.end()) replica->second.outdated = true;
   }
   if (!in.ok()) return absl::InvalidArgumentError("the data is not a recovery report");
   return report;

@@ -66,6 +66,7 @@ struct ReplicaReport {
   int64_t start_offset = 0;
   std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark
   StoredStart stored_start = {};                 // for a recovery
+  bool outdated = false;                         // its disk is an earlier copy, and it has not been in sync since (B40)
   bool operator==(const ReplicaReport&) const = default;
 };
 

@@ -100,6 +100,10 @@ std::string QuarantineReportPath(BrokerId broker, const TopicId& id) {
   return absl::StrCat(Sv(kQuarantinePath), "/", broker.value(), "/", id.ToString());
 }
 
+std::string DiskCounterPath(BrokerId broker, std::string_view directory_id) {
+  return absl::StrCat("/synod/marks/", broker.value(), "/", EscapeName(directory_id));
+}
+
 std::string LossPath(std::string_view id) { return absl::StrCat(Sv(kLossesPath), "/", Sv(id)); }
 
 std::string GroupPath(std::string_view group) { return absl::StrCat(Sv(kGroupsPath), "/", EscapeName(group)); }
@@ -160,10 +164,13 @@ ImagePath ParseImagePath(std::string_view path) {
     if (state.kind != Kind::kOther) state.name = parts[2];
     return state;
   }
-  if (parts.size() == 4 && parts[0] == "synod" && (parts[1] == "quarantine" || parts[1] == "reports")) {
-    ImagePath report = Numbered(parts[1] == "reports" ? Kind::kRecoveryReport : Kind::kQuarantineReport, parts[2]);
-    if (report.kind != Kind::kOther) report.name = parts[3];
-    return report;
+  if (parts.size() == 4 && parts[0] == "synod") {
+    ImagePath of_broker;
+    if (parts[1] == "reports") of_broker = Numbered(Kind::kRecoveryReport, parts[2]);
+    if (parts[1] == "quarantine") of_broker = Numbered(Kind::kQuarantineReport, parts[2]);
+    if (parts[1] == "marks") of_broker = Numbered(Kind::kDiskCounter, parts[2]);
+    if (of_broker.kind != Kind::kOther) of_broker.name = parts[3];
+    return of_broker;
   }
   if (parts.size() != 3 || parts[2].empty()) return {};
   const auto below = [&](std::string_view first, std::string_view second) {

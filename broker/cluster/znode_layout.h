@@ -49,6 +49,7 @@ std::string TombstonePath(const TopicId& id);                     // /synod/dele
 std::string RecoveryReportPath(BrokerId broker, std::string_view topic);  // /synod/reports/1/T
 std::string RecoveryStatusPath(std::string_view topic);                   // /synod/recovery/T
 std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /synod/quarantine/1/TOPIC_ID
+std::string DiskCounterPath(BrokerId broker, std::string_view directory_id);  // /synod/marks/1/DIRECTORY_ID
 std::string LossPath(std::string_view id);                                // /synod/losses/ID
 
 // ---- not in the image ----
@@ -100,6 +101,7 @@ struct ImagePath {
     kRecoveryReport,   // number: the broker; name
     kRecoveryStatus,   // name
     kLoss,             // name
+    kDiskCounter,      // number: the broker; name: the escaped directory id
     kQuarantineReport  // number: the broker; name: the topic id
   };
   Kind kind = Kind::kOther;

@@ -124,13 +124,15 @@ class RecoveryRule {
   }
 
   BrokerId ChooseLeader(const std::vector<BrokerId>& replicas) const {
-    if (JournalIsCurrent() && reports_.contains(newest_.leader) && !Contains(decision_.left_out, newest_.leader))
+    if (JournalIsCurrent() && reports_.contains(newest_.leader) && !Contains(decision_.left_out, newest_.leader) &&
+        !ReportOf(newest_.leader).outdated) {
       return newest_.leader;
+    }
     std::vector<BrokerId> candidates = replicas;
     for (const auto& [id, report] : reports_) {
       if (HasSoundRecords(id)) candidates.push_back(id);
     }
-    const auto rank = [this](BrokerId id) { return std::tuple(HasSoundRecords(id), EndOf(id)); };
+    const auto rank = [this](BrokerId id) { return std::tuple(HasSoundRecords(id), EndOf(id), !ReportOf(id).outdated); };
     BrokerId best = kNoBroker;
     for (const BrokerId id : candidates) {
       if (reports_.contains(id) && (best == kNoBroker || rank(id) > rank(best))) best = id;

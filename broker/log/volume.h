@@ -80,6 +80,8 @@ struct Volume {
   std::function<absl::Status()> verify = [] { return absl::OkStatus(); };
   WalOptions wal = {};
   ParallelFor parallel_for = ForEachInTurn;
+  // The `directory.id` of the directory, once `verify` has succeeded. Empty: it has none, so no counter is kept (B40).
+  std::function<std::string()> id = [] { return std::string(); };
 };
 
 }  // namespace synod::broker::log

@@ -82,7 +82,8 @@ bool Node::LeadsWhatOthersCould() const {
 
 void Node::WhenReleased(absl::Duration patience, absl::AnyInvocable<void()> then) {
   waits_.Until(
-      "", patience, [this] { return !LeadsWhatOthersCould(); }, [then = std::move(then)](bool) mutable { then(); });
+      "", patience, [this] { return !LeadsWhatOthersCould(); },
+      [this, then = std::move(then)](bool) mutable { replicas_.RaiseCounters(std::move(then)); });
 }
 
 void Node::CheckInvariants() const {

@@ -54,6 +54,9 @@ class LossReporter final : public cluster::LossSink {
   void Update();
   // In the cluster's list, or on their way there.
   size_t unacknowledged() const;
+  // It rises with each report and each remembered id.
+  uint64_t version() const { return version_; }
+  bool IsDurable(uint64_t version) const { return version <= durable_version_; }
 
   void CheckInvariants() const;
 

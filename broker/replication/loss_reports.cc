@@ -86,6 +86,16 @@ void ReportCorruptWal(const Partition& partition) {
   partition.directory()->losses()->Report(std::move(loss));
 }
 
+void ReportOutdatedDisk(const Partition& partition, const std::string& event) {
+  cluster::Loss loss = LossAt(cluster::kOutdatedDiskLoss, partition.directory()->broker(), partition.topic_id(),
+                              {partition.name(), partition.log()->end_offset()}, event);
+  loss.reason = absl::StrCat("the log directory ", partition.directory()->path(),
+                             " is an earlier copy, and no current replica could lead. Later records are missing, and "
+                             "their offsets are used again: set groups that are beyond these offsets back to them");
+  loss.possible = true;
+  partition.directory()->losses()->Report(std::move(loss));
+}
+
 void ReportCorruptRecords(const Partition& partition) {
   log::PartitionLog& log = *partition.log();
   std::string nothing;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/cluster/losses.h"
@@ -23,6 +24,8 @@ void ReportRewind(const Partition& partition, int64_t from, const cluster::LogPo
 void ReportShortLog(const Partition& partition, const cluster::LogPosition& known);
 // It leads without another log to compare, after a corrupt write-ahead log was replayed.
 void ReportCorruptWal(const Partition& partition);
+// It leads although its log directory is an earlier copy (B40). `event` names that copy.
+void ReportOutdatedDisk(const Partition& partition, const std::string& event);
 // It leads with corrupt records that no other replica can replace.
 void ReportCorruptRecords(const Partition& partition);
 // Every replica is missing or empty in leader epoch `epoch` (B10). `committed`: a high watermark, or -1.

@@ -36,7 +36,7 @@ Replicas::Replicas(Parts parts)
               [this](const TopicPartition& name) { return hosted_.Find(name); },
               std::bind_front(&Replicas::OnSwitched, this)}),
       history_({parts_.options->id, parts_.loop, parts_.store, parts_.image, &progress_, &directories_, &hosted_,
-                &events_,
+                &events_, &outdated_,
                 [this](bool all_logs) {
                   return complete_ && !closed_ && (!all_logs || (opener_.KnowsAllLogs() && !remover_.postponed()));
                 }}),
@@ -80,6 +80,7 @@ absl::Status Replicas::Start() {
       RetryPostponed();
       if (progress_.complete()) loss_detector_.Check();
       loss_reporter_.Update();
+      outdated_.Tick();
     };
     upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
                                                              for_each, on_disk_checked, parts_.image}));
@@ -166,6 +167,7 @@ void Replicas::OnImageComplete() {
   moves_.Resume();
   loss_detector_.Check();
   loss_reporter_.Update();
+  outdated_.Tick();
 }
 
 void Replicas::UpdateAll() {
@@ -192,6 +194,7 @@ void Replicas::UpdateTopic(const std::string& name) {
 }
 
 void Replicas::Update(const TopicPartition& name) {
+  outdated_.Examine();
   const cluster::TopicInfo* topic = parts_.image->topic(name.topic);
   const cluster::PartitionInfo* info = parts_.image->partition(name);
   Partition* hosted = hosted_.Find(name);
@@ -229,7 +232,10 @@ void Replicas::Update(const TopicPartition& name) {
   // A delayed write of the leader may bring an earlier life of this broker into the in-sync set.
   if (lost_.MustWait(name, topic->id)) return roles_.Rest(hosted);
   roles_.Set(hosted, *info);
-  if (info->state.has_value()) loss_detector_.OnState(*hosted, *info->state);
+  if (info->state.has_value()) {
+    loss_detector_.OnState(*hosted, *info->state);
+    outdated_.OnState(*hosted, *info->state);
+  }
   if (hosted->log()->end_offset() == 0) return lost_.OnEmpty(name);
   if (hosted->high_watermark() == 0) lost_.OnUncommitted(name);
 }

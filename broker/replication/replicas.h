@@ -24,6 +24,7 @@
 #include "broker/replication/directories/disk_failures.h"
 #include "broker/replication/directories/lost_replicas.h"
 #include "broker/replication/directories/offline_replicas.h"
+#include "broker/replication/directories/outdated_replicas.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
@@ -70,6 +71,8 @@ class Replicas {
   bool session_held() const { return session_held_; }
   // The image has changed; `delta` says where.
   void OnImage(const cluster::ImageDelta& delta);
+  // Before a graceful stop, while the ensemble is still there. See OutdatedReplicas::Finish.
+  void RaiseCounters(absl::AnyInvocable<void()> done) { outdated_.Finish(std::move(done)); }
   // The broker ends in order: nothing is served or followed any more. `done` when all is on the disk and the next start
   // need not look at the logs; only the destructor may follow.
   void CloseCleanly(absl::AnyInvocable<void(absl::Status)> done);
@@ -125,6 +128,8 @@ class Replicas {
   LossReporter loss_reporter_{{parts_.clock, parts_.loop, parts_.store, parts_.image, &progress_, &directories_}};
   LossDetector loss_detector_{
       {parts_.options, parts_.clock, parts_.image, &progress_, &directories_, &hosted_, &loss_reporter_}};
+  OutdatedReplicas outdated_{{parts_.options->id, parts_.clock, parts_.loop, parts_.store, parts_.image, &progress_,
+                              &directories_, &hosted_, &loss_reporter_}};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
   LogDirectories directories_;

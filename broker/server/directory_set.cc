@@ -269,6 +269,11 @@ absl::Status DirectorySet::Verify(size_t index) {
   return status;
 }
 
+std::string DirectorySet::IdOf(size_t index) {
+  const std::lock_guard lock(ids_mutex_);
+  return slots_[index].id;
+}
+
 absl::Status DirectorySet::Recognize(Slot* slot, const absl::StatusOr<MetaProperties>& found) {
   const std::lock_guard lock(ids_mutex_);
   const bool failed_to_join = !slot->problem.ok() && !slot->meta.joined() && !slot->meta.directory_id.empty();

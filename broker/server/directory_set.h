@@ -54,6 +54,8 @@ class DirectorySet {
   // Implements log::Volume::verify. It writes nothing, and holds the lock only while it succeeds, so that a failed disk
   // can be unmounted.
   absl::Status Verify(size_t index);
+  // Implements log::Volume::id.
+  std::string IdOf(size_t index);
 
  private:
   struct Slot : Location {

@@ -105,7 +105,8 @@ std::vector<log::Volume> Volumes::List() {
                                .guard = &one.files,
                                .verify = [this, i] { return directories_->Verify(i); },
                                .wal = one.wal,
-                               .parallel_for = ForEachOnThreads});
+                               .parallel_for = ForEachOnThreads,
+                               .id = [this, i] { return directories_->IdOf(i); }});
   }
   return volumes;
 }

@@ -11,6 +11,7 @@
 #include "broker/log/shortage.h"
 #include "broker/log/wal/wal_format.h"
 #include "broker/log/wal/wal_replay.h"
+#include "broker/replication/directories/disk_counter.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
@@ -32,9 +33,10 @@ absl::StatusOr<std::set<TopicPartition>> ListReplicas(storage::FileSystem* files
   return names;
 }
 
-// Fills in `losses` and `corrupt_wals`.
+// Fills in `losses`, `corrupt_wals` and `counter`.
 absl::Status ReadLossEvidence(storage::FileSystem* files, const std::string& path, LogDirectory::Contents* contents) {
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> entries, files->List(path));
+  contents->counter = CounterAmong(entries);
   for (const std::string& entry : entries) {
     const std::string name = "/" + entry;
     if (name.starts_with(absl::StrCat(log::kWalFolder, ".corrupt."))) contents->corrupt_wals.insert(entry);

@@ -57,6 +57,7 @@ class LogDirectory {
     HighWatermarks unacknowledged;       // see HighWatermarksFile; empty unless `clean`
     std::string losses;                  // the text of kLossesFile, until it is taken
     std::set<std::string> corrupt_wals;  // names of the write-ahead logs that a replay has set aside
+    int64_t counter = 0;                 // of DiskCounter
     bool clean = false;                  // its logs were closed in order
     bool all_opened = false;             // every log has been opened since
   };

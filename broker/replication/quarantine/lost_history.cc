@@ -94,6 +94,7 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->start_offset = partition->log()->start_offset();
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
     report->stored_start = partition->log()->stored_start();
+    report->outdated = parts_.outdated->Contains(topic_id, name.partition);
     return;
   }
   for (const auto& directory : *parts_.directories) {

@@ -9,6 +9,7 @@
 #include "broker/model/event_log.h"
 #include "broker/model/ids.h"
 #include "broker/replication/directories/log_directories.h"
+#include "broker/replication/directories/outdated_replicas.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
 #include "broker/replication/quarantine/recovery_reporter.h"
@@ -33,6 +34,7 @@ class LostHistory {
     const LogDirectories* directories = nullptr;
     const HostedReplicas* hosted = nullptr;
     EventLog* events = nullptr;
+    const OutdatedReplicas* outdated = nullptr;
     // Whether every untrusted partition of the image is stopped, and, with `all_logs`, every log is open or in
     // quarantine.
     std::function<bool(bool all_logs)> ready_to_report;

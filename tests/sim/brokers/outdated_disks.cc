@@ -15,7 +15,7 @@
 
 namespace synod::sim {
 
-VolumeImage::VolumeImage(SimVolume& volume) {
+VolumeImage::VolumeImage(SimVolume& volume) : id_(volume.id()) {
   for (const std::string& path : volume.disk().Files(volume.path() + "/"))
     files_[path.substr(volume.path().size() + 1)] = volume.disk().Contents(path);
   // The volume itself may have faults.
@@ -32,6 +32,7 @@ VolumeImage::VolumeImage(SimVolume& volume) {
 }
 
 void VolumeImage::Restore(SimVolume& volume) const {
+  volume.set_id(id_);
   for (const auto& [name, bytes] : files_) {
     const std::string path = absl::StrCat(volume.path(), "/", name);
     SYNOD_CHECK(volume.disk().CreateDirectories(path.substr(0, path.rfind('/'))).ok());

@@ -26,6 +26,7 @@ class VolumeImage {
   const std::map<std::pair<broker::TopicId, int32_t>, std::string>& replicas() const { return replicas_; }
 
  private:
+  std::string id_;
   std::map<std::string, std::string> files_;                             // by path below the directory
   std::map<std::pair<broker::TopicId, int32_t>, std::string> replicas_;  // with the name of the directory
 };

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "coordinator/base/check.h"
 
 namespace synod::sim {
@@ -76,7 +77,7 @@ broker::log::Volume SimVolume::Attach(World* world, const Pace* pace, Executor* 
   const uint64_t file_bytes = uint64_t{1024} << random_.Below(4);
   const broker::log::WalOptions wal{file_bytes * random_.Between(1, 8), file_bytes, random_.Next()};
   return {path_, disk_.get(), threads_.get(), &threads_->worker, &threads_->reads, this, [this] { return Verify(); },
-          wal};
+          wal, broker::log::ForEachInTurn, [this] { return id_; }};
 }
 
 void SimVolume::Crash(CrashKind kind) {
@@ -87,6 +88,7 @@ void SimVolume::Crash(CrashKind kind) {
 }
 
 void SimVolume::Replace() {
+  id_ = absl::StrCat(path_.substr(1), "-", ++disks_);
   disk_ = std::make_unique<ReadErrorDisk>(random_.Fork());
   SYNOD_CHECK(disk_->CreateDirectories(path_).ok());
   trouble_ = Trouble::kNone;

@@ -56,6 +56,9 @@ class SimVolume final : private broker::log::StallGuard {
   void OnReopened();
 
   const std::string& path() const { return path_; }
+  // Its directory.id. Each empty disk has a new one.
+  const std::string& id() const { return id_; }
+  void set_id(std::string id) { id_ = std::move(id); }
   SimDisk& disk() { return *disk_; }
   uint64_t failed_reads() const { return disk_->failed_reads(); }
   Trouble trouble() const { return trouble_; }
@@ -78,6 +81,8 @@ class SimVolume final : private broker::log::StallGuard {
 
   const std::string path_;
   Random random_;
+  int disks_ = 0;
+  std::string id_;
   std::unique_ptr<ReadErrorDisk> disk_;
   ReadErrors read_errors_;
   std::unique_ptr<Threads> threads_;  // of the running process
