@@ -25,10 +25,8 @@ inline bool MustStoreStartToJoin(const PartitionState& state, BrokerId follower,
   return follower_start >= 0 && follower_start < leader_start && !state.eligible.contains(follower);
 }
 
-// Whether a deletion waits for this replica although its broker is not registered.
-inline bool HoldsUpDeletion(const PartitionState& state, BrokerId absent, bool in_sync) {
-  return in_sync || state.eligible.contains(absent);
-}
+// Whether a deletion waits for a replica that is neither registered nor in sync.
+inline bool HoldsUpDeletion(const PartitionState& state, BrokerId absent) { return state.eligible.contains(absent); }
 
 // The offset below which a follower erases.
 inline int64_t StartToFollow(int64_t leader_start, int64_t own_end) { return std::min(leader_start, own_end); }

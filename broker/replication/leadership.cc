@@ -136,7 +136,7 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
     if (id == self_) continue;
     if (assignment_.registered.contains(id)) {
       low = std::min(low, StartOf(id));
-    } else if (!assignment_.agrees_start && cluster::HoldsUpDeletion(state_, id, InMaximalSet(id))) {
+    } else if (InMaximalSet(id) || (!assignment_.agrees_start && cluster::HoldsUpDeletion(state_, id))) {
       return -1;
     }
   }

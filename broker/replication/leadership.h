@@ -99,7 +99,8 @@ class Leadership {
   // Whether a consumer at `offset` may be sent to this follower: it accepts consumers, is in sync and has that offset.
   bool CanServe(BrokerId id, int64_t offset) const;
   int64_t epoch_start() const { return epoch_start_; }
-  // The smallest log start of all registered replicas, `own_start` among them; -1 while one of them has not said.
+  // The smallest log start of all replicas that are registered or in sync, `own_start` among them; -1 while one of them
+  // has not said.
   int64_t low_watermark(int64_t own_start) const;
   // The lowest offset that a follower has yet to fetch; 0 while one has not said. Replicas that are not registered
   // count only `with_offline`.

@@ -106,7 +106,10 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
   for (size_t i = 0; i < options->log_dirs.size(); ++i)
     volumes.push_back(
         {options->log_dirs[i], &cluster->disk(id.value(), i), i == 0 ? &syncs : &second_syncs, &loop, &loop});
-  for (log::Volume& volume : volumes) volume.wal = {.max_bytes = 16 << 10, .file_bytes = 4 << 10};
+  for (log::Volume& volume : volumes) {
+    volume.wal = {.max_bytes = 16 << 10, .file_bytes = 4 << 10};
+    if (cluster->keeps_disk_counters) volume.id = [path = volume.path] { return path.substr(1); };
+  }
   replicas = std::make_unique<Replicas>(
       Replicas::Parts{.options = options.get(),
                       .clock = &cluster->clock,

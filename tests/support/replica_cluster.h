@@ -164,6 +164,7 @@ class ReplicaCluster {
   std::function<void(const absl::Status&)> on_fatal = [](const absl::Status& status) { ADD_FAILURE() << status; };
   handlers::ProduceQueueLimits queue_limits;  // of the brokers that start from now on
   size_t validation_threads = 1;              // likewise
+  bool keeps_disk_counters = false;           // likewise
   bool checks_invariants = true;              // after each task
 
  private:

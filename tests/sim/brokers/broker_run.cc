@@ -87,6 +87,7 @@ class Cluster {
     }
     broker::BrokerOptions common = Options(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
+    if (mixed_) common.features_held_back.emplace_back(broker::cluster::kAgreedStartFeature);
     // An absent plus an outdated replica may lose records, which only loss_run.h allows.
     common.absent_replica_wait =
         faults_.outdates() ? absl::InfiniteDuration() : absl::Milliseconds(random_.Between(500, 4000));
@@ -124,6 +125,7 @@ class Cluster {
     groups_ = std::make_unique<GroupWorkload>(&world_, &network_, NextClient(), brokers,
                                               tenant_ != nullptr ? tenant_->client() : nullptr, &group_checker_);
     if (!linked) trimmed_ = std::make_unique<TrimmedTopic>(parts_, NextClient(), absl::Milliseconds(1000));
+    if (trimmed_ != nullptr && mixed_) trimmed_->ExpectMixedCluster();
     // A recovery after a restore waits for every broker that may have led (K12), and so does release 0.4's election.
     if (!linked && restores_ == nullptr && options.seed % 7 != 0 && options.seed % 3 == 2)
       outage_ = std::make_unique<ClusterOutage>(parts_, &facts_);
@@ -149,7 +151,10 @@ class Cluster {
   }
 
   RunResult Run() {
-    for (const auto& broker : brokers_) broker->Start();
+    for (const auto& broker : brokers_) {
+      broker->Start();
+      if (mixed_ && options_.seed % 22 != 3) broker->UpgradeWithNextStart(broker::cluster::kAgreedStartFeature);
+    }
     admin_->Create("alpha", 3, 3);
     admin_->Create("beta", 2, 2);
     admin_->Create("table", 1, 3);
@@ -399,6 +404,8 @@ class Cluster {
   }
 
   const RunOptions options_;
+  // The cluster begins as one of release 0.5. In two such runs of three, restarts upgrade it.
+  const bool mixed_ = options_.seed % 11 == 3 || options_.seed % 22 == 4;
   World world_;
   RunLoop loop_{&world_, options_.verbose, [this] { AfterEvent(); }};
   Random random_;

@@ -112,7 +112,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"absent coordinators", "minorities that never returned", "power failures of all machines",
-        "stops of all machines in turn", "flipped header bits", "rollbacks", "rollbacks whose zxid had caught up"}) {
+        "stops of all machines in turn", "flipped header bits", "logs without their first segments", "rollbacks", "rollbacks whose zxid had caught up"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must : {"outdated brokers", "outdated directories", "sole in-sync replicas rolled back"}) {

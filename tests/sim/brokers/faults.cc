@@ -235,7 +235,14 @@ void BrokerFaults::Spoil(SimBroker& broker) {
     say_(absl::StrCat("broker ", broker.id(), " has a new disk"));
     return broker.Wipe();
   }
+  const bool removes = random_.OneIn(2);
   for (const auto& [partition, state] : judge_->states().states()) {
+    if (removes) {
+      if (random_.OneIn(4) || !broker.LoseFirstSegments(partition)) continue;
+      ++Count("logs without their first segments");
+      say_(absl::StrCat("broker ", broker.id(), " loses the first segments of ", partition.ToString()));
+      continue;
+    }
     const bool header = random_.OneIn(2);
     if (random_.OneIn(2) ||
         !(header ? broker.FlipHeaderBit(partition, /*checkpointed=*/true) : broker.Damage(partition)))

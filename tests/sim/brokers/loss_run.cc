@@ -171,6 +171,12 @@ class LossRun {
       }
       facts_.OnTailRotted(victim.id());
       rotted_ = true;
+    } else if (kind == 6) {
+      Note("logs without their first segments", victim);
+      for (const auto& [partition, state] : judge_.states().states()) {
+        if (state.isr.size() > 1 || judge_.MinInSync(partition) > 1) victim.LoseFirstSegments(partition);
+      }
+      rotted_ = true;
     }
   }
 
@@ -223,7 +229,6 @@ class LossRun {
       if (by_kafka ? each == partition : each.topic == partition.topic) facts_.Force(each);
     }
     asked_.insert(partition.topic);
-    if (partition.topic == kTrimmedTopic) trimmed_->ForgetDeletions();
     if (by_kafka) return admin_->ElectUnclean(partition, (*through)->id());
     const std::string path = cluster::RecoveryStatusPath(partition.topic);
     const auto status = below_->Get(path);
@@ -274,7 +279,7 @@ class LossRun {
     }
     for (const auto& [id, end] : lost.holders) {
       SimBroker& holder = parts_.broker(id);
-      // A follower whose leader has deleted all that it has starts over, and sets nothing aside (B28).
+      // The records may have been deleted by the time that the holder returns.
       if (!holder.powered() || partition.topic == kTrimmedTopic) continue;
       const auto has_them = [&, end = end](const auto& copy) {
         return copy.first.second.topic.starts_with(partition.ToString() + "-truncated-") &&

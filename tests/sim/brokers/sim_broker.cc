@@ -101,6 +101,7 @@ void SimBroker::Start() {
 
 void SimBroker::Build() {
   leaving_ = left_ = vanished_ = false;
+  std::erase(options_.features_held_back, upgrade_);
   process_ = std::make_unique<Process>();
   Process& process = *process_;
   process.loop = std::make_unique<SimExecutor>(world_, &pace_);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/cluster/cluster_image.h"
@@ -52,6 +53,8 @@ class SimBroker {
   // Null, or called at each start.
   std::function<std::unique_ptr<broker::protocol::SourceNetwork>(Executor* loop)> connect_to_sources;
 
+  // From its next start on, it holds this feature back no longer.
+  void UpgradeWithNextStart(std::string_view feature) { upgrade_ = feature; }
   // Does nothing while the machine is switched off.
   void Start();
   void SetPowered(bool on) { powered_ = on; }
@@ -71,6 +74,8 @@ class SimBroker {
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
+  // Somebody removes the oldest segment files of the partition, as to free a disk. REQUIRES crashed. False: it has none.
+  bool LoseFirstSegments(const broker::TopicPartition& partition);
   // Flips a bit of the base offset, length or leader epoch of a batch, which no checksum covers. REQUIRES crashed.
   // `checkpointed`: only in a batch that the checkpoint knows. False: there is none.
   bool FlipHeaderBit(const broker::TopicPartition& partition, bool checkpointed);
@@ -170,6 +175,7 @@ class SimBroker {
   Random random_;
   std::vector<std::unique_ptr<SimVolume>> volumes_;
   std::string log_dir_id_;
+  std::string upgrade_;
   int disks_ = 0;
   Pace pace_;
   bool powered_ = true;

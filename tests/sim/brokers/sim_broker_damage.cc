@@ -96,6 +96,23 @@ bool SimBroker::Damage(const TopicPartition& partition) {
   return true;
 }
 
+bool SimBroker::LoseFirstSegments(const TopicPartition& partition) {
+  SimVolume* const volume = VolumeOf(partition);
+  if (volume == nullptr) return false;
+  SimDisk* const disk = &volume->disk();
+  const std::string directory = absl::StrCat(volume->path(), "/", partition.ToString(), "/");
+  const std::vector<Extent> known = CheckpointedSegments(disk, directory);
+  if (known.empty()) return false;
+  const uint64_t count = random_.Between(1, known.size());
+  // The disk may be in trouble.
+  if (!disk->Remove(known.front().path).ok()) return false;
+  for (uint64_t i = 1; i < count; ++i) disk->Remove(known[i].path).IgnoreError();
+  tampered_ = true;
+  truncations_.OnRot();
+  durability_.OnTampered();
+  return true;
+}
+
 bool SimBroker::FlipHeaderBit(const TopicPartition& partition, bool checkpointed) {
   constexpr size_t kUncoveredBytes = 16;
   SimVolume* const volume = VolumeOf(partition);

@@ -36,11 +36,6 @@ void TrimmedTopic::Stop() {
   producer_.Drain();
 }
 
-void TrimmedTopic::ForgetDeletions() {
-  answered_ = 0;
-  ++generation_;
-}
-
 void TrimmedTopic::DeleteLater() {
   const auto most_ms = static_cast<uint64_t>(absl::ToInt64Milliseconds(pause_));
   client_.After(absl::Milliseconds(client_.random().Between(10, most_ms)), [this] {
@@ -68,10 +63,12 @@ void TrimmedTopic::Delete() {
 
 void TrimmedTopic::Tick() {
   client_.After(absl::Milliseconds(10), [this] { Tick(); });
-  // Logs are compared by their ends, so an outdated disk can bring deleted records back.
   uint64_t rollbacks = 0;
   for (const auto& each : *parts_.brokers) rollbacks += each->counts().rolled_back;
-  if (std::exchange(rollbacks_, rollbacks) != rollbacks) ForgetDeletions();
+  if (std::exchange(rollbacks_, rollbacks) != rollbacks && mixed_) {
+    answered_ = 0;
+    ++generation_;
+  }
   const auto state = parts_.judge->states().states().find(partition_);
   if (state == parts_.judge->states().states().end()) return;
   for (const auto& each : *parts_.brokers)
@@ -88,7 +85,8 @@ void TrimmedTopic::CheckReplica(const SimBroker& host, const StateJudge::Partiti
     parts_.truth->Violated(absl::StrCat(partition_.ToString(), ": broker ", host.id(), " serves from offset ", start,
                                         ", but a deletion below ", answered_, " was answered"));
   }
-  if (start <= may_be_deleted_below()) return;
+  if (replica->directory()->log_files()->space()->full()) dropped_ = std::max(dropped_, start);
+  if (start <= std::max(requested_, highest_start_)) return;
   highest_start_ = start;
   ++(*parts_.counts)["logs shortened by retention"];
   if ((highest_end_ - start) * kLargestRecordBytes < kTrimmedRetentionBytes) {

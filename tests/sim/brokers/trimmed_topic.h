@@ -25,11 +25,11 @@ class TrimmedTopic {
   void Start();
   void Stop();
   std::string WhyNotQuiet() const;
-  // The deletions so far may be undone, as by an unclean election.
-  void ForgetDeletions();
+  // The feature `agreed.start` is not always in force, so an outdated disk or a failover can undo a deletion.
+  void ExpectMixedCluster() { mixed_ = true; }
   int64_t deleted_below() const { return answered_; }
-  // By a request or by retention. A failover can undo what was not answered.
-  int64_t may_be_deleted_below() const { return std::max(requested_, highest_start_); }
+  // A leader's log may have started there, although a later leader's does not.
+  int64_t may_be_deleted_below() const { return mixed_ ? std::max(requested_, highest_start_) : dropped_; }
 
  private:
   void DeleteLater();
@@ -47,7 +47,9 @@ class TrimmedTopic {
   int64_t highest_end_ = 0;
   int64_t highest_start_ = 0;
   uint64_t rollbacks_ = 0;
-  uint64_t generation_ = 0;  // counts ForgetDeletions
+  int64_t dropped_ = 0;      // the highest start on a full disk
+  uint64_t generation_ = 0;  // counts the occasions on which deletions may have been undone
+  bool mixed_ = false;
   bool stopped_ = false;
 };
 

@@ -74,6 +74,33 @@ class ComparisonRuleTest : public ::testing::Test {
   Absence absence_ = Absence::kAwaitedForEver;
 };
 
+TEST_F(ComparisonRuleTest, B40OutdatedDisksDoNotConfirmEachOther) {
+  absence_ = Absence::kWaitIsOver;
+  Return(1, 8, 40);
+  Return(2, 8, 50);
+  logs_[1].outdated = logs_[2].outdated = true;
+  EXPECT_EQ(Outcome(), "3 is offline;");
+  Return(3, 8, 70);
+  EXPECT_EQ(Outcome(), "[3]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNone);
+  logs_[3].outdated = true;
+  EXPECT_EQ(Outcome(), "[3]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNoCompleteLogIsKnown);
+}
+
+TEST_F(ComparisonRuleTest, B40AnOutdatedSoleMemberIsCompleteOnlyIfItCommittedNothingAlone) {
+  LeaveAlone(1, 8, 50);
+  Return(1, 8, 55);
+  Return(2, 8, 50);
+  Return(3, 8, 10);
+  logs_[1].outdated = true;
+  EXPECT_EQ(Outcome(), "[1]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kSoleMemberOutdated);
+  MakeEligible(2, 50);
+  EXPECT_EQ(Outcome(), "[1]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNone);
+}
+
 TEST_F(ComparisonRuleTest, B26OneRestartedMemberWaitsAndTwoNeedNoThird) {
   EXPECT_EQ(Outcome(), "no member");
   Return(1, 5, 40);

@@ -61,6 +61,26 @@ TEST_F(RecoveryRuleTest, K12AReplicaThatMissedADeletionIsNotInSync) {
   EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1,2], counted [1,2]");
 }
 
+TEST_F(RecoveryRuleTest, B39TheStartIsTheLatestThatAReplicaHasStored) {
+  const auto start = [this] { return DecideRecovery(restored_, reports_, brokers_, {}, LeaderEpoch(0)).partition->state->start; };
+  restored_.state->start = AgreedStart{.offset = 10};
+  Report(1, 7, 1, {1, 2}, 7, 65).start_offset = 60;  // it has erased for itself
+  Report(2, 7, 1, {1, 2}, 7, 65);
+  EXPECT_EQ(start(), std::nullopt);
+  lines_[1].stored_start = {LeaderEpoch(6), {.offset = 28}};
+  lines_[2].stored_start = {LeaderEpoch(6), {.offset = 56, .deleted = 50}};
+  EXPECT_EQ(start(), lines_[2].stored_start.start);
+  EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1,2], counted [1,2]");
+  lines_[1].stored_start = {LeaderEpoch(7), {}};  // after a rewind
+  EXPECT_EQ(start(), AgreedStart());
+}
+
+TEST_F(RecoveryRuleTest, B40TheLastLeaderDoesNotLeadAgainOnAnOutdatedDisk) {
+  Report(1, 7, 1, {1, 2}, 7, 20).outdated = true;
+  Report(2, 7, 1, {1, 2}, 7, 65);
+  EXPECT_EQ(Decide(), "2 leads [1,2] in 10007, ISR [2], counted [1,2]");
+}
+
 TEST_F(RecoveryRuleTest, K12APartitionThatMovedIsFollowedToItsNewReplicas) {
   Report(1, 6, 3, {3, 4}, -1, -1);
   EXPECT_EQ(Decide(), "3 is offline;4 is offline;");
