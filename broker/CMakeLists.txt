@@ -63,6 +63,6 @@ synod_library(tools_console tools/console PROFILE light
        coordinator_audit coordinator_http coordinator_client)
 synod_library(tools_backup tools/backup PROFILE moderate DEPS link_cursor cluster model coordinator_stores LIBS re2 snappy)
 synod_library(tools_cli tools/cli PROFILE light
-  DEPS tools_backup tools_client tools_schemas protocol cluster access model coordinator_cli coordinator_stores coordinator_client coordinator_auth
+  DEPS tools_backup tools_client tools_schemas controller protocol cluster access model coordinator_cli coordinator_stores coordinator_client coordinator_auth
        coordinator_tls
   LIBS rdkafka sasl2)

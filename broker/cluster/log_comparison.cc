@@ -16,11 +16,26 @@ bool LeadsAtOnce(const PartitionInfo& partition, const BrokerInfo& broker) {
 
 }  // namespace
 
-// A log whose records were all deleted has no epoch, and ends at a committed offset.
 bool IsOlderLog(const ReplicaReport& a, const ReplicaReport& b) {
   if (a.last_epoch != b.last_epoch && a.last_epoch != kNoEpoch && b.last_epoch != kNoEpoch)
     return a.last_epoch < b.last_epoch;
   return std::pair(a.end_offset, !a.damaged) < std::pair(b.end_offset, !b.damaged);
+}
+
+// Through a log without an epoch the order can form a circle, so each kind has its own winner first.
+ReportedLogs MostRecent(const ReportedLogs& logs) {
+  const ReplicaReport* with_epoch = nullptr;
+  const ReplicaReport* emptied = nullptr;
+  for (const auto& [id, log] : logs) {
+    const ReplicaReport*& best = log->last_epoch == kNoEpoch ? emptied : with_epoch;
+    if (best == nullptr || IsOlderLog(*best, *log)) best = log;
+  }
+  ReportedLogs found = logs;
+  std::erase_if(found, [&](const auto& log) {
+    return (with_epoch != nullptr && IsOlderLog(*log.second, *with_epoch)) ||
+           (emptied != nullptr && IsOlderLog(*log.second, *emptied));
+  });
+  return found;
 }
 
 bool HasLogsToCompare(const PartitionInfo& partition) {

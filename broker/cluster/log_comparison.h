@@ -13,8 +13,14 @@ namespace synod::broker::cluster {
 // In a RecoveryStatus, the reason of a wait that ends by itself. It completes "broker N, which ...".
 inline constexpr std::string_view kAwaitedBriefly = "is awaited for at most synod.absent.replica.wait.ms";
 
-// By the last leader epoch, then by the end offset.
+using ReportedLogs = std::map<BrokerId, const ReplicaReport*>;
+
+// The one ordering of logs, for elections, recoveries, adoptions and dry runs: by the last leader epoch, then by the end
+// offset, and a sound log before a damaged one. The start offset does not count, because every replica applies the
+// agreed one (B39). A log whose records were all deleted has no epoch, and is compared by its end, which is committed.
 bool IsOlderLog(const ReplicaReport& a, const ReplicaReport& b);
+// Those of `logs` that are first in that order. The result does not depend on the brokers' ids.
+ReportedLogs MostRecent(const ReportedLogs& logs);
 
 // Whether another replica may have committed records that an outdated member of the in-sync set lacks.
 bool HasLogsToCompare(const PartitionInfo& partition);

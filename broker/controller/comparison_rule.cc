@@ -11,8 +11,9 @@
 namespace synod::broker::controller {
 namespace {
 
+using cluster::MostRecent;
 using cluster::ReplicaReport;
-using ReportedLogs = std::map<BrokerId, const ReplicaReport*>;
+using cluster::ReportedLogs;
 
 constexpr std::string_view kNotReported = "has not reported";
 
@@ -38,14 +39,6 @@ ReportedLogs LogsWhere(ReportedLogs logs, Predicate keep) {
 
 ReportedLogs SoundLogs(const ReportedLogs& logs) {
   return LogsWhere(logs, [](BrokerId, const ReplicaReport& log) { return !log.damaged; });
-}
-
-ReportedLogs MostRecent(const ReportedLogs& logs) {
-  const ReplicaReport* best = nullptr;
-  for (const auto& [id, log] : logs) {
-    if (best == nullptr || IsOlderLog(*best, *log)) best = log;
-  }
-  return LogsWhere(logs, [best](BrokerId, const ReplicaReport& log) { return !IsOlderLog(log, *best); });
 }
 
 // One decision.
@@ -109,6 +102,7 @@ class ComparisonRule {
 
   bool HasSoleMember() const { return state_.isr.size() == 1; }
 
+  // The cases are the rows of the table in docs/internals/elections.md.
   Plan MakePlan(Absence absence) const {
     const ReportedLogs complete =
         LogsWhere(holders_logs_, [this](BrokerId id, const ReplicaReport&) { return holders_.contains(id); });

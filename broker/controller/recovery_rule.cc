@@ -3,13 +3,18 @@
 #include <algorithm>
 #include <cstdint>
 #include <set>
-#include <tuple>
 #include <utility>
 
+#include "broker/cluster/log_comparison.h"
 #include "broker/cluster/mixed_cluster.h"
 
 namespace synod::broker::controller {
 namespace {
+
+template <typename Predicate>
+void KeepIfAny(std::vector<BrokerId>* brokers, Predicate keep) {
+  if (std::ranges::any_of(*brokers, keep)) std::erase_if(*brokers, [&keep](BrokerId id) { return !keep(id); });
+}
 
 // One decision.
 class RecoveryRule {
@@ -132,12 +137,15 @@ class RecoveryRule {
     for (const auto& [id, report] : reports_) {
       if (HasSoundRecords(id)) candidates.push_back(id);
     }
-    const auto rank = [this](BrokerId id) { return std::tuple(HasSoundRecords(id), EndOf(id), !ReportOf(id).outdated); };
-    BrokerId best = kNoBroker;
-    for (const BrokerId id : candidates) {
-      if (reports_.contains(id) && (best == kNoBroker || rank(id) > rank(best))) best = id;
-    }
-    return best;
+    std::erase_if(candidates, [this](BrokerId id) { return !reports_.contains(id); });
+    KeepIfAny(&candidates, [this](BrokerId id) { return HasSoundRecords(id); });
+    cluster::ReportedLogs logs;
+    for (const BrokerId id : candidates) logs[id] = &ReportOf(id);
+    logs = cluster::MostRecent(logs);
+    // Where no replica has a record, one without a log is as good as an empty one.
+    KeepIfAny(&candidates, [&](BrokerId id) { return logs.contains(id) && ReportOf(id).end_offset > 0; });
+    KeepIfAny(&candidates, [this](BrokerId id) { return !ReportOf(id).outdated; });
+    return candidates.empty() ? kNoBroker : candidates.front();
   }
 
   // The restored state may lack deletions, and a rewind. nullopt: the leader agrees on a first value (B39).

@@ -1,11 +1,12 @@
 #include "broker/tools/cli/election_preview.h"
 
-#include <algorithm>
 #include <map>
 #include <ostream>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/log_comparison.h"
+#include "broker/controller/comparison_rule.h"
+#include "broker/controller/recovery_rule.h"
 #include "broker/tools/cli/broker_connections.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -14,16 +15,7 @@
 namespace synod::cli {
 namespace {
 
-using ReportedLogs = std::map<broker::BrokerId, const broker::cluster::ReplicaReport*>;
-
-// Null if there is none.
-const broker::cluster::ReplicaReport* MostRecentOf(const ReportedLogs& logs) {
-  const broker::cluster::ReplicaReport* best = nullptr;
-  for (const auto& [id, log] : logs) {
-    if (best == nullptr || broker::cluster::IsOlderLog(*best, *log)) best = log;
-  }
-  return best;
-}
+using broker::cluster::ReportedLogs;
 
 // The members of the ISR and the eligible replicas, with the ids of the log directories that had the records.
 std::map<broker::BrokerId, std::string> HoldersOf(const broker::cluster::PartitionState& state) {
@@ -34,25 +26,16 @@ std::map<broker::BrokerId, std::string> HoldersOf(const broker::cluster::Partiti
 }
 
 // What the state says about the logs that are left out.
-void AddStoredKnowledge(const StoredCluster& stored, const broker::cluster::PartitionState& state,
+void AddStoredKnowledge(const broker::cluster::PartitionState& state, const broker::controller::Comparison& comparison,
                         const ReportedLogs& logs, ElectionPreview* preview) {
-  const bool alone = state.isr.size() == 1;
   ReportedLogs complete;
   for (const auto& [id, log_dir_id] : HoldersOf(state)) {
-    const bool kept = logs.contains(id) && !logs.at(id)->damaged &&
-                      stored.brokers.at(id).registration.log_dir_id == log_dir_id &&
-                      !(alone && id == state.isr.front() && logs.at(id)->end_offset < state.alone_at.offset);
+    const bool kept = logs.contains(id) && !logs.at(id)->damaged && comparison.holders.contains(id);
     if (kept) complete[id] = logs.at(id);
     if (!kept) preview->left_out.insert(id.value());
   }
-  // The controller prefers such a log to a more recent one that may have replaced committed records.
-  const broker::cluster::ReplicaReport* const best = MostRecentOf(complete);
-  for (const auto& [id, log] : complete) {
-    if (log != best) continue;
-    preview->complete_on = id.value();
-    preview->lost_from = std::min(preview->lost_from, log->end_offset);
-  }
-  if (!alone || preview->lost_from < 0 || state.alone_at.offset <= preview->lost_from) return;
+  if (!complete.empty()) preview->complete_on = broker::cluster::MostRecent(complete).begin()->first.value();
+  if (state.isr.size() != 1 || preview->lost_from < 0 || state.alone_at.offset <= preview->lost_from) return;
   preview->lost_end = state.alone_at.offset;
   preview->nothing_later = !state.eligible.empty();
 }
@@ -72,20 +55,41 @@ std::string ElectionPreview::LossText() const {
 ElectionPreview PreviewElection(const StoredCluster& cluster, const broker::TopicPartition& name,
                                 const broker::cluster::RecoveryReports& reports) {
   const broker::cluster::PartitionInfo& partition = cluster.partitions.at(name);
+  broker::controller::ReplicaReports reported;
   ReportedLogs logs;
   for (const auto& [id, report] : reports) {
     const auto log = report.partitions.find(name.partition);
-    if (log != report.partitions.end() && log->second.end_offset >= 0 && !Contains(partition.offline, id))
-      logs[id] = &log->second;
+    if (log == report.partitions.end()) {
+      if (name.partition < report.limit) reported[id] = nullptr;
+      continue;
+    }
+    reported[id] = &log->second;
+    if (log->second.end_offset >= 0 && !Contains(partition.offline, id)) logs[id] = &log->second;
   }
+  // The controller's own rules decide, as if the operator had given up on every broker that they could wait for.
   ElectionPreview preview;
-  const broker::cluster::ReplicaReport* const best = MostRecentOf(logs);
-  if (best != nullptr) preview.lost_from = preview.end_offset = best->end_offset;
-  for (const auto& [id, log] : logs) {
-    if (!broker::cluster::IsOlderLog(*log, *best)) preview.most_recent.insert(id.value());
+  std::vector<broker::BrokerId> without = partition.replicas;
+  for (const auto& [id, reason] : cluster.health.leaderless.at(name).waits) {
+    preview.left_out.insert(id);
+    without.emplace_back(id);
   }
-  for (const auto& [id, reason] : cluster.health.leaderless.at(name).waits) preview.left_out.insert(id);
-  if (!cluster.IsRecovering(name)) AddStoredKnowledge(cluster, *partition.state, logs, &preview);
+  std::optional<broker::controller::Comparison> comparison;
+  std::vector<broker::BrokerId> chosen;
+  if (cluster.IsRecovering(name)) {
+    const auto decision =
+        broker::controller::DecideRecovery(partition, reported, cluster.brokers, without, broker::kNoEpoch);
+    if (decision.partition.has_value()) chosen = decision.partition->state->isr;
+  } else if (!partition.state->isr.empty()) {
+    comparison = broker::controller::CompareLogs(partition, reported, cluster.brokers, without, /*unclean=*/true);
+    if (comparison.has_value()) chosen = comparison->current;
+  }
+  for (const broker::BrokerId id : chosen) {
+    if (!logs.contains(id)) continue;
+    preview.most_recent.insert(id.value());
+    preview.lost_from = preview.end_offset = logs.at(id)->end_offset;
+  }
+  if (!cluster.IsRecovering(name))
+    AddStoredKnowledge(*partition.state, comparison.value_or(broker::controller::Comparison()), logs, &preview);
   return preview;
 }
 

@@ -16,7 +16,7 @@
 namespace synod::cli {
 
 struct ElectionPreview {
-  std::set<int32_t> most_recent;       // the running replicas with the most recent log; empty: none has reported one
+  std::set<int32_t> most_recent;       // the replicas that the controller would choose among; empty: none has reported
   int64_t end_offset = -1;             // of that log
   std::set<int32_t> left_out;          // they may have more
   int64_t lost_from = -1;              // the first offset that may be lost; -1: unknown

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <initializer_list>
+#include <map>
 #include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/log_comparison.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -30,17 +32,21 @@ std::vector<client::Operation> CreateIfMissing(std::initializer_list<std::string
   return operations;
 }
 
-// A log with a later last epoch, or a longer one of the same epoch, has every acknowledged record of the other.
-std::pair<int32_t, int64_t> Recency(const QuarantinedReplica& replica) {
-  return {replica.last_epoch, replica.end_offset};
-}
-
 // Without a leader: the controller elects one of the in-sync replicas, by its log directory id.
 std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_t epoch_floor) {
-  std::pair<int32_t, int64_t> best = Recency(replicas.front());
-  for (const QuarantinedReplica& replica : replicas) best = std::max(best, Recency(replica));
+  std::map<broker::BrokerId, cluster::ReplicaReport> reports;
+  cluster::ReportedLogs logs;
+  int32_t last_epoch = -1;
+  for (const QuarantinedReplica& replica : replicas) {
+    cluster::ReplicaReport& log = reports[broker::BrokerId(replica.broker)];
+    log.last_epoch = broker::LeaderEpoch(replica.last_epoch);
+    log.end_offset = replica.end_offset;
+    logs[broker::BrokerId(replica.broker)] = &log;
+    last_epoch = std::max(last_epoch, replica.last_epoch);
+  }
+  logs = cluster::MostRecent(logs);
   cluster::PartitionState state;
-  state.leader_epoch = broker::LeaderEpoch(std::max(static_cast<int32_t>(best.first + kAdoptionEpochGap), epoch_floor));
+  state.leader_epoch = broker::LeaderEpoch(std::max(static_cast<int32_t>(last_epoch + kAdoptionEpochGap), epoch_floor));
   // Any other broker keeps its log in quarantine (K12).
   state.recovered.epoch = state.leader_epoch;
   broker::StoredStart latest;
@@ -48,7 +54,7 @@ std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_
     const broker::BrokerId id(replica.broker);
     if (latest.IsOlderThan(replica.stored_start)) latest = replica.stored_start;
     state.recovered.brokers.push_back(id);
-    if (Recency(replica) != best) continue;
+    if (!logs.contains(id)) continue;
     state.isr.push_back(id);
     state.registrations[id].log_dir_id = replica.log_dir_id;
   }

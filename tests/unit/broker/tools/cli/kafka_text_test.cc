@@ -128,7 +128,9 @@ TEST(ElectionPreview, NamesTheMostRecentLogAndWhatOnlyTheAbsentBrokerMayHave) {
   cluster.health.leaderless[{"t", 0}].waits = {{3, "is offline"}};
   cluster.brokers[one].registration = cluster.brokers[two].registration = {7, "disk"};
   broker::cluster::PartitionState& state = cluster.partitions[{"t", 0}].state.emplace();
+  cluster.partitions[{"t", 0}].replicas = {one, two, three};
   state.isr = {three};
+  state.registrations[three] = {5, "disk"};
   broker::cluster::RecoveryReports reports;
   const auto preview = [&] { return PreviewElection(cluster, {"t", 0}, reports); };
   EXPECT_THAT(preview().LossText(), HasSubstr("unknown"));
@@ -145,6 +147,10 @@ TEST(ElectionPreview, NamesTheMostRecentLogAndWhatOnlyTheAbsentBrokerMayHave) {
   EXPECT_EQ(preview().LossText(), "offsets 20 to 29, as written to brokers 2, 3");
   state.eligible = {{two, "disk"}};
   EXPECT_EQ(preview().LossText(), "offsets 20 to 29, but only if the disk of broker 2 is outdated");
+  state.eligible = {{one, "disk"}};
+  state.alone_at = {broker::LeaderEpoch(1), 90};
+  EXPECT_THAT(preview().most_recent, ElementsAre(1)) << "the later epoch of broker 2 replaced committed records";
+  EXPECT_EQ(preview().end_offset, 90);
 }
 
 TEST(RecordText, IsTheValueAndOnDemandTheKey) {
