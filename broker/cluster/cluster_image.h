@@ -48,6 +48,17 @@ struct DiskReport {
   bool operator==(const DiskReport&) const = default;
 };
 
+// The clocks that disagree with a broker's agreed time, and how many minutes they are ahead of it (B42). By the address of
+// the coordinator, or kOwnClock.
+using WrongClocks = std::map<std::string, int64_t>;
+
+// See expiry_report.h.
+struct ExpiryReport {
+  std::map<std::string, std::string> defaults;  // by the broker's keys; empty: it is of release 0.5 or earlier
+  WrongClocks clocks = {};
+  bool operator==(const ExpiryReport&) const = default;
+};
+
 // /brokers/ids/N
 struct BrokerInfo {
   BrokerId id;
@@ -59,6 +70,7 @@ struct BrokerInfo {
   Features features = {};              // that it supports
   DiskReport disks = {};
   bool maintenance = false;  // /synod/maintenance/N exists: it leads only what no other in-sync replica can
+  ExpiryReport expiry = {};
   bool operator==(const BrokerInfo&) const = default;
 };
 

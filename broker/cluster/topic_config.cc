@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "broker/cluster/expiry_report.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/tuning_keys.h"
@@ -244,6 +245,29 @@ TopicDefaults ReadTopicDefaults(const ConfigText& server_properties) {
 
 TopicSettings TopicConfig::Settings(const std::string& topic) const {
   return SettingsWith(FromStoredConfig(image_->topic_config(topic)));
+}
+
+ConfigText TopicConfig::ExpiryDefaults() const { return cluster::ExpiryDefaults(SettingsWith({}), *options_); }
+
+TopicConfig::OtherDefaults TopicConfig::OtherExpiryDefaults() const {
+  const ConfigText own = ExpiryDefaults();
+  OtherDefaults others;
+  for (const auto& [id, broker] : image_->brokers()) {
+    if (id != options_->id && !broker.expiry.defaults.empty() && broker.expiry.defaults != own)
+      others[id] = broker.expiry.defaults;
+  }
+  return others;
+}
+
+TopicSettings TopicConfig::LenientSettings(const std::string& topic, const OtherDefaults& others) const {
+  const ConfigText own = FromStoredConfig(image_->topic_config(topic));
+  TopicSettings settings = SettingsWith(own);
+  const TopicInfo* const info = image_->topic(topic);
+  for (const auto& other : others) {
+    const auto has_it = [&other](const PartitionInfo& partition) { return Contains(partition.replicas, other.first); };
+    if (info != nullptr && std::ranges::any_of(info->partitions, has_it)) KeepWhatItKeeps(other.second, own, &settings);
+  }
+  return settings;
 }
 
 TopicSettings TopicConfig::SettingsWith(const ConfigText& own) const {

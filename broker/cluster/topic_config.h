@@ -68,7 +68,14 @@ class TopicConfig {
   // Of a topic, which need not exist: then those it would have. A value in the image that is none (written by others)
   // is passed over. Ask again when ImageDelta::topic_configs names the topic, or with ImageDelta::broker_configs.
   TopicSettings Settings(const std::string& topic) const;
-  // The same with other settings of its own than the image has.
+  // For this broker's registration.
+  ConfigText ExpiryDefaults() const;
+  // The running brokers whose defaults differ from those, with theirs.
+  using OtherDefaults = std::map<BrokerId, ConfigText>;
+  OtherDefaults OtherExpiryDefaults() const;
+  // Settings for deleting records: the most lenient default among the brokers of the topic's replicas counts (B43).
+  TopicSettings LenientSettings(const std::string& topic, const OtherDefaults& others) const;
+  // Settings with other settings of its own than the image has.
   TopicSettings SettingsWith(const ConfigText& own) const;
 
   // Everything that sets `setting`, strongest first; never empty, since the default comes last. `own` is what the topic

@@ -143,6 +143,24 @@ absl::Status ReadEligibleReplicas(const Parsed& json, PartitionState* state) {
   return ReadNumber(json, "eligible_offset", &state->eligible_offset);
 }
 
+// A broker works without it, so invalid members are ignored.
+ExpiryReport ReadExpiryReport(const Parsed& json) {
+  constexpr int64_t kMaxMinutes = int64_t{1} << 44;
+  ExpiryReport report;
+  if (const Parsed* const defaults = Member(json, "expiry_defaults"); defaults != nullptr && defaults->is_object()) {
+    for (const auto& item : defaults->items()) {
+      if (item.value().is_string()) report.defaults[item.key()] = item.value().get<std::string>();
+    }
+  }
+  if (const Parsed* const clocks = Member(json, "wrong_clocks"); clocks != nullptr && clocks->is_object()) {
+    for (const auto& item : clocks->items()) {
+      if (int64_t minutes = 0; ToInteger(item.value(), &minutes))
+        report.clocks[item.key()] = std::clamp(minutes, -kMaxMinutes, kMaxMinutes);
+    }
+  }
+  return report;
+}
+
 // A log can be adopted without it, so an invalid one is ignored.
 StoredStart ReadStoredStart(const Parsed& json) {
   int32_t epoch = 0;
@@ -206,6 +224,8 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
   if (!broker.features.empty()) json["supported_features"] = broker.features;
   if (broker.leaving) json["leaving"] = true;
   if (broker.disks != DiskReport()) json["disks"] = EncodeDiskReport(broker.disks);
+  if (!broker.expiry.defaults.empty()) json["expiry_defaults"] = broker.expiry.defaults;
+  if (!broker.expiry.clocks.empty()) json["wrong_clocks"] = broker.expiry.clocks;
   return Text(json);
 }
 
@@ -222,6 +242,7 @@ absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int6
   const Parsed* leaving = Member(json, "leaving");
   broker.leaving = leaving != nullptr && *leaving == true;
   if (const Parsed* disks = Member(json, "disks")) broker.disks = DecodeDiskReport(*disks);
+  broker.expiry = ReadExpiryReport(json);
   return broker;
 }
 

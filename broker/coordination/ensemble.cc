@@ -9,6 +9,7 @@
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/client/ensemble_client.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/client/tls_relay.h"
 
@@ -67,6 +68,18 @@ void LogSessionState(SessionState state) {
 }
 
 }  // namespace
+
+std::vector<CoordinatorTime> ReadCoordinatorClocks(const EnsembleOptions& options) {
+  const absl::StatusOr<client::ServerList> servers = client::ServerList::Parse(options.servers);
+  if (!servers.ok()) return {};
+  client::EnsembleClient ensemble(servers->addresses, absl::Seconds(1), options.credentials, options.tls);
+  const std::vector<absl::StatusOr<v1::StatusReply>> replies = ensemble.StatusOfAll();
+  std::vector<CoordinatorTime> times;
+  for (size_t i = 0; i < replies.size(); ++i) {
+    if (replies[i].ok()) times.push_back({servers->addresses[i], replies[i]->time_ms()});
+  }
+  return times;
+}
 
 const char* SessionStateName(SessionState state) {
   switch (state) {

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/cluster/store.h"
+#include "broker/coordination/cluster_clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
 #include "coordinator/client/client.h"
@@ -38,6 +39,9 @@ struct EnsembleOptions {
   std::string login_advice;  // for the message if the ensemble refuses the broker; empty: the usual advice
   absl::Duration longer_grace_lasts = absl::Minutes(5);  // after the last session expired
 };
+
+// The clocks of the servers that answer. Blocks for about a second at most.
+std::vector<CoordinatorTime> ReadCoordinatorClocks(const EnsembleOptions& options);
 
 enum class SessionState : uint8_t {
   kConnected,  // ephemerals are safe: after the start, after each suspension, and with each new session

@@ -160,6 +160,11 @@ void Registrar::SetDisks(const cluster::DiskReport& report) {
   Rewrite();
 }
 
+void Registrar::SetExpiry(const cluster::ExpiryReport& report) {
+  options_.broker.expiry = report;
+  Rewrite();
+}
+
 void Registrar::Rewrite() {
   if (!registration_.has_value() || rewriting_ || written_ == options_.broker) return;
   if (suspended_) return After(kRetry, &Registrar::Rewrite);

@@ -51,6 +51,7 @@ class Registrar {
   void Leave();
   // Publishes the report in this and later registrations.
   void SetDisks(const cluster::DiskReport& report);
+  void SetExpiry(const cluster::ExpiryReport& report);
 
   // nullopt: not registered now, as far as is known.
   const std::optional<Registration>& registration() const { return registration_; }

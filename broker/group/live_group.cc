@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/access/principal.h"
+#include "broker/cluster/expiry_report.h"
 #include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/offsets_topic.h"
@@ -447,7 +448,7 @@ void LiveGroup::LookAtTopics() {
 
 void LiveGroup::Expire() {
   if (standing_ != Standing::kGood || open_writes_ > 0 || !exists() || !offsets_.pending().empty()) return;
-  const int64_t retention_ms = absl::ToInt64Milliseconds(world_->options->offsets_retention);
+  const int64_t retention_ms = absl::ToInt64Milliseconds(cluster::OffsetsRetention(*world_->image, *world_->options));
   const int64_t expired_ms = world_->clock->WallMillis() - retention_ms;
   if (share_) {
     if (member_count() == 0 && share_->empty_since_ms() <= expired_ms) Delete([](ErrorCode) {});

@@ -48,7 +48,7 @@ const TopicSettings* HostedReplicas::SettingsOf(std::string_view topic) const {
 }
 
 TopicSettings HostedReplicas::ReadSettings(const std::string& topic) const {
-  const TopicSettings settings = config_.Settings(topic);
+  const TopicSettings settings = config_.LenientSettings(topic, other_defaults_);
   // The defaults must not delete what the topic's own settings, which are lost, may have kept (B9).
   const bool lost = !image_->has_topic_config(topic) || image_->cluster_id_lost();
   return lost ? WithoutCleanup(settings) : settings;
@@ -67,6 +67,11 @@ void HostedReplicas::UpdateSettings(const std::string& topic) {
   for (const auto& partition : entry->second.partitions) {
     if (partition != nullptr) partition->log()->SetSettings(entry->second.settings);
   }
+}
+
+bool HostedReplicas::UpdateOtherDefaults() {
+  const cluster::TopicConfig::OtherDefaults before = std::exchange(other_defaults_, config_.OtherExpiryDefaults());
+  return before != other_defaults_;
 }
 
 Partition* HostedReplicas::Add(std::shared_ptr<Partition> partition) {

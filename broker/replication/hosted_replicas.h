@@ -53,6 +53,8 @@ class HostedReplicas {
   const TopicSettings& AddTopic(const std::string& topic);
   // Reads the topic's settings from the image, and gives them to its logs.
   void UpdateSettings(const std::string& topic);
+  // Reads the other brokers' defaults from the image. True: they changed, so call UpdateSettings for every topic.
+  bool UpdateOtherDefaults();
   // REQUIRES: its topic has an entry, and no replica has its name.
   Partition* Add(std::shared_ptr<Partition> partition);
   // REQUIRES: it is hosted.
@@ -66,6 +68,7 @@ class HostedReplicas {
 
   const cluster::ClusterImage* const image_;
   const cluster::TopicConfig config_;
+  cluster::TopicConfig::OtherDefaults other_defaults_;
   std::map<std::string, Topic, std::less<>> topics_;
   absl::flat_hash_map<std::pair<TopicId, int32_t>, Partition*> by_id_;
 };

@@ -124,11 +124,13 @@ void Replicas::OnRegistered(const Registration& registration) {
 void Replicas::OnImage(const cluster::ImageDelta& delta) {
   if (closed_) return;
   progress_.OnImage();
+  const bool new_defaults = (delta.broker_configs || !delta.brokers.empty()) && hosted_.UpdateOtherDefaults();
   if (!progress_.complete()) {
     complete_ = false;
   } else if (!complete_) {
     OnImageComplete();
   }
+  if (new_defaults && !delta.broker_configs) UpdateAll();
   UpdateChanged(delta);
   history_.reporter()->OnImage(delta);
   if (delta.losses) loss_reporter_.Update();

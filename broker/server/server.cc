@@ -10,6 +10,8 @@
 #include "absl/strings/str_join.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/guarded_store.h"
+#include "broker/cluster/topic_config.h"
+#include "broker/coordination/cluster_clock.h"
 #include "broker/coordination/cluster_identity.h"
 #include "broker/coordination/ensemble.h"
 #include "broker/coordination/image_watcher.h"
@@ -97,6 +99,9 @@ struct Server::Impl {
   void SessionHolds();
   void OnImage(const cluster::ImageDelta& delta);
   void OnRegistered(const Registration& registration);
+  void ReadClocks(coordination::ClusterClock::Done done);
+  cluster::ExpiryReport ExpiryReport() const;
+  void PublishExpiry();
   void CheckAdvertised();
   void KeepAuditOnWorkingDisk();
   node::Figures Figures() const;
@@ -113,6 +118,8 @@ struct Server::Impl {
   TaskScope scope;
   SystemClock clock;
   process::Loop loop;
+  coordination::ClusterClock cluster_clock{
+      {&clock, &loop, [this](auto done) { ReadClocks(std::move(done)); }, [this] { PublishExpiry(); }}};
   StallTracker sync_stalls = process::NewSyncTracker(&clock);
   Volumes volumes;
   process::WorkerThread worker;
@@ -235,6 +242,8 @@ absl::Status Server::Impl::FindCluster() {
                            coordination::FindClusterId(ensemble.get(), volumes.directories()->identity().cluster_id,
                                                        FreshId(), std::move(done));
                          }));
+  cluster_clock.Start();
+  if (!Await(config.ensemble_within, [&] { return cluster_clock.has_voted(); })) return NoEnsemble("did not respond");
   if (config.ensemble_set_acl) {
     SYNOD_ASSIGN_OR_RETURN(const auto warnings,
                            coordination::ClaimZnodes(ensemble_access.options, options.id, ensemble_access.identity,
@@ -262,7 +271,7 @@ void Server::Impl::BuildNode() {
                                                  Threads(config.replica_fetchers));
   node::Node::Parts parts;
   parts.options = &options;
-  parts.clock = &clock;
+  parts.clock = &cluster_clock;
   parts.loop = &loop;
   parts.disk_reads = &disk_reads;
   while (validation.size() < std::max<size_t>(Threads(config.io_threads), 1))
@@ -333,6 +342,7 @@ absl::Status Server::Impl::Register() {
   how.broker.id = options.id;
   how.broker.registration.log_dir_id = volumes.directories()->identity().storage_id;
   how.broker.disks = node->disk_report();
+  how.broker.expiry = ExpiryReport();
   how.broker.endpoints = endpoints;
   how.broker.rack = options.rack;
   how.broker.ensemble_identity = ensemble_access.identity;
@@ -380,11 +390,29 @@ void Server::Impl::OnRegistered(const Registration& registration) {
 
 void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
   rollback_guard->OnImage(delta);
+  if (!delta.brokers.empty()) cluster_clock.OnBrokers(image, options.id);
   settings->OnImage(delta);
   node->OnImage(delta);
   if (registrar == nullptr) return;
+  if (delta.broker_configs) PublishExpiry();
   registrar->OnImage(image);
   if (image.broker(options.id) != nullptr && !std::exchange(advertised_checked, true)) CheckAdvertised();
+}
+
+void Server::Impl::ReadClocks(coordination::ClusterClock::Done done) {
+  worker.Post([this, done = std::move(done)]() mutable {
+    loop.Post([times = coordination::ReadCoordinatorClocks(ensemble_access.options), done = std::move(done)]() mutable {
+      done(std::move(times));
+    });
+  });
+}
+
+cluster::ExpiryReport Server::Impl::ExpiryReport() const {
+  return {cluster::TopicConfig(&options, &image).ExpiryDefaults(), cluster_clock.report()};
+}
+
+void Server::Impl::PublishExpiry() {
+  if (registrar != nullptr) registrar->SetExpiry(ExpiryReport());
 }
 
 void Server::Impl::CheckAdvertised() {

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/cluster/acl_copy.h"
+#include "broker/cluster/expiry_report.h"
 #include "broker/cluster/link_znodes.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/tools/client/link_state.h"
@@ -165,6 +166,20 @@ void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
     AddHealthWarning(summary, "Run `synod loss list`, and see docs/runbooks.md#data-loss.", verdict);
 }
 
+void AddExpiryWarnings(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  constexpr size_t kMaxShown = 300;
+  std::map<int32_t, broker::cluster::ExpiryReport> reports;
+  for (const auto& [id, condition] : cluster.conditions) reports[id] = condition.expiry;
+  const auto add = [verdict](const std::vector<std::string>& warnings, const char* advice) {
+    if (warnings.empty()) return;
+    const std::string more = warnings.size() > 1 ? absl::StrCat(" In all, ", warnings.size(), " differ.") : "";
+    AddHealthWarning(Printable(warnings.front().substr(0, kMaxShown)) + more, advice, verdict);
+  };
+  add(broker::cluster::WrongClockWarnings(reports), "Correct the wrong clock.");
+  add(broker::cluster::OddSettingWarnings(reports),
+      "Give all brokers the same value. Until then, the one that keeps the most data applies.");
+}
+
 // REQUIRES a topic.
 std::string SomeTopicNames(const std::set<std::string>& topics) {
   constexpr size_t kMaxNamed = 10;
@@ -322,6 +337,7 @@ HealthVerdict ClusterHealth::Assess() const {
   AddLogDirFaults(*this, &verdict);
   AddLinkState(*this, &verdict);
   AddUnfinishedRestores(*this, &verdict);
+  AddExpiryWarnings(*this, &verdict);
   AddLossWarning(*this, &verdict);
   AddMaintenanceNote(*this, &verdict);
   AddUnreplicatedTopics(*this, &verdict);

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "broker/cluster/cluster_image.h"
 #include "broker/cluster/link_report.h"
 #include "broker/cluster/losses.h"
 #include "broker/cluster/recovery_records.h"
@@ -27,10 +28,11 @@ struct HealthVerdict {
   std::string advice;  // empty if there is nothing to do
 };
 
-// What keeps a broker from leading.
+// What keeps a broker from leading, and what else its registration says is wrong.
 struct BrokerCondition {
   bool maintenance = false;
   std::map<std::string, std::string> directories = {};  // by path, those that are "slow", "full" or "offline"
+  broker::cluster::ExpiryReport expiry = {};
 };
 using BrokerConditions = std::map<int32_t, BrokerCondition>;
 

@@ -280,6 +280,8 @@ class Cluster {
         return loop_.Fail("the corrupt last copy of " + given_up->ToString() + " is not reported (B32)");
       loop_.StepUntil(kSettlePhase, quiet);
     }
+    if (loop_.ok() && options_.seed % 5 == 2 && !mixed_ && outage_ == nullptr && second_site_ == nullptr)
+      MisconfigureOneBroker();
     if (loop_.ok()) judge_.JudgeLogs();
     for (ShareWorkload& group : shares_) group.Finish();
     if (restores_ != nullptr) loop_.Fail(restores_->WrongRollbackReports());
@@ -290,6 +292,18 @@ class Cluster {
     if (loop_.ok() && second_site_ != nullptr) second_site_->Finish();
     if (restores_ == nullptr && second_site_ == nullptr && (outage_ == nullptr || !outage_->has_absent()))
       RemoveTopic();
+  }
+
+  // B43. The others keep running, because only the defaults of running brokers count.
+  void MisconfigureOneBroker() {
+    ++counts_["wrong default retentions"];
+    SimBroker& broker = *brokers_[random_.Below(brokers_.size())];
+    broker.Crash(CrashKind::kKeepAll);
+    broker.SetTopicDefault("retention.ms", "1");
+    broker.Start();
+    // Long enough to lead its preferred partitions again, and to check their retention.
+    loop_.StepUntil(absl::Seconds(5), nullptr);
+    loop_.Await(kSettlePhase, "not quiet after a restart with a wrong setting", [this] { return WhyNotQuiet(); });
   }
 
   void RemoveTopic() {

@@ -95,7 +95,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must : {"absent brokers", "partitions that served without a minority",
-                                 "deletions of records answered", "logs shortened by retention"}) {
+                                 "wrong clocks", "deletions of records answered", "logs shortened by retention"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :

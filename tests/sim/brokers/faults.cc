@@ -30,6 +30,7 @@ void BrokerFaults::Next(int number) {
     if (!plan_->Strikes(number)) return;
     random_ = dice;
     Strike();
+    if (random_.OneIn(5)) MoveClock();
   });
 }
 
@@ -163,6 +164,23 @@ void BrokerFaults::Partition() {
   }
   say_(absl::StrCat("cut off broker ", alone, from_all ? "" : " from some"));
   world_->At(absl::Milliseconds(random_.Between(50, 4000)), [this] { network_->HealAll(); });
+}
+
+// B42. Eight days are more than the default retention of records and of offsets.
+void BrokerFaults::MoveClock() {
+  if (std::exchange(clock_is_wrong_, true)) return;
+  ++Count("wrong clocks");
+  SimBroker* const broker = random_.OneIn(3) ? nullptr : &Any();
+  const auto set = [this, broker](absl::Duration error) {
+    broker == nullptr ? void(below_->clock_errors[0] = error) : broker->SetClockError(error);
+  };
+  say_(broker == nullptr ? "a coordinator's clock jumps" : absl::StrCat("the clock of broker ", broker->id(), " jumps"));
+  set(absl::Hours(24 * 8) * (random_.OneIn(3) ? -1 : 1));
+  // It may stay wrong after the faults have ended, so expiry must go on without it.
+  world_->At(absl::Milliseconds(random_.Between(10, 12000)), [this, set] {
+    set(absl::ZeroDuration());
+    clock_is_wrong_ = false;
+  });
 }
 
 // B12: neither of these two may end a broker.

@@ -1,5 +1,5 @@
 // What strikes the brokers of a simulation: crashes, pauses, partitions, slow, full, damaged, outdated and lost disks,
-// a lack of descriptors, and whatever the ensemble below has in store.
+// a lack of descriptors, one wrong clock, and whatever the ensemble below has in store.
 //
 // Each broker has one to three log directories. In three seeds of five they also meet these events:
 // - The troubles of sim_volume.h, or a single failed call. A closed directory may lose unsynced data before it returns.
@@ -55,6 +55,7 @@ class BrokerFaults {
   void CrashController();
   void PauseOne(SimBroker& broker);
   void Partition();
+  void MoveClock();
   void FillDisk(SimBroker& broker);
   void TakeDescriptors(SimBroker& broker);
   void RestoreEnsemble();
@@ -97,6 +98,7 @@ class BrokerFaults {
   std::string imaged_id_;            // its log directory id then
   std::vector<VolumeImage> images_;  // one for each of its directories
   Restores* restores_ = nullptr;
+  bool clock_is_wrong_ = false;
   bool ended_ = false;
 };
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
+#include "broker/cluster/topic_config.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
 #include "broker/model/record_batch.h"
@@ -108,6 +109,13 @@ void SimBroker::Build() {
   process.disk_reads = std::make_unique<SimExecutor>(world_, &pace_);
   for (int i = 0; i <= id_ % 3; ++i) process.validation.push_back(std::make_unique<SimExecutor>(world_, &pace_));
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
+  process.clock->wall_jump_ms = clock_error_ms_;
+  process.cluster_clock = std::make_unique<broker::coordination::ClusterClock>(broker::coordination::ClusterClock::Parts{
+      process.clock.get(), process.loop.get(), [this](auto done) { ReadClocks(std::move(done)); },
+      [this] {
+        if (process_->registrar != nullptr) process_->registrar->SetExpiry(ExpiryReport());
+      }});
+  process.cluster_clock->Start();
   process.session = below_->Connect(process.loop.get());
   process.session->OnChange([this](SessionChange change) { OnSession(change); });
   // A broker that finds a rollback closes its logs, and is started again.
@@ -119,7 +127,7 @@ void SimBroker::Build() {
   process.fetches = std::make_unique<Fetches>(network_, this, process.loop.get());
   broker::node::Node::Parts parts;
   parts.options = &options_;
-  parts.clock = process.clock.get();
+  parts.clock = process.cluster_clock.get();
   parts.loop = process.loop.get();
   parts.disk_reads = process.disk_reads.get();
   for (const auto& thread : process.validation) parts.validation.push_back(thread.get());
@@ -171,11 +179,31 @@ void SimBroker::Build() {
   });
 }
 
+void SimBroker::SetClockError(absl::Duration error) {
+  clock_error_ms_ = absl::ToInt64Milliseconds(error);
+  if (up()) process_->clock->wall_jump_ms = clock_error_ms_;
+}
+
+// It answers at once, because a real broker waits for the first answer before it opens its logs.
+void SimBroker::ReadClocks(broker::coordination::ClusterClock::Done done) {
+  std::vector<broker::coordination::CoordinatorTime> times;
+  for (const absl::Duration error : below_->clock_errors) {
+    times.push_back({absl::StrCat("c", times.size()),
+                     SimClock(world_, absl::ZeroDuration()).WallMillis() + absl::ToInt64Milliseconds(error)});
+  }
+  done(std::move(times));
+}
+
+broker::cluster::ExpiryReport SimBroker::ExpiryReport() const {
+  return {broker::cluster::TopicConfig(&options_, &process_->image).ExpiryDefaults(), process_->cluster_clock->report()};
+}
+
 // It answers clients and registers once it knows the cluster.
 void SimBroker::OnImage(const ImageDelta& delta) {
   const bool first = process_->registrar == nullptr;
   RememberQuarantined();  // a log that returns is opened again, and counts as synced only up to its checkpoint
   process_->guard->OnImage(delta);
+  if (!delta.brokers.empty()) process_->cluster_clock->OnBrokers(process_->image, options_.id);
   process_->node->OnImage(delta);
   if (first) return Register();
   process_->registrar->OnImage(process_->image);
@@ -189,6 +217,7 @@ void SimBroker::Register() {
   options.broker.registration.log_dir_id = log_dir_id_;
   options.broker.endpoints = {{"PLAINTEXT", absl::StrCat("b", id_), 9092}};
   options.broker.features = broker::cluster::SupportedFeatures(options_.features_held_back);
+  options.broker.expiry = ExpiryReport();
   options.broker.disks = process_->node->disk_report();
   broker::coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const broker::Registration& registration) {

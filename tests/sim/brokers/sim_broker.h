@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/coordination/cluster_clock.h"
 #include "broker/coordination/registrar.h"
 #include "broker/model/options.h"
 #include "broker/node/node.h"
@@ -82,6 +83,12 @@ class SimBroker {
   // Connections take all but `left` descriptors, until the next call or the end of the process.
   void LimitDescriptors(uint64_t left);
   void SetPaused(bool paused);
+  // The machine's wall clock is this far ahead from now on, also after a restart.
+  void SetClockError(absl::Duration error);
+  // As in its configuration file. REQUIRES crashed.
+  void SetTopicDefault(const std::string& name, const std::string& value) {
+    options_.topic_defaults.emplace_back(name, value);
+  }
 
   // ---- log directories ----
   const std::vector<std::unique_ptr<SimVolume>>& volumes() const { return volumes_; }
@@ -139,6 +146,7 @@ class SimBroker {
     std::unique_ptr<SimExecutor> disk_reads;
     std::vector<std::unique_ptr<SimExecutor>> validation;
     std::unique_ptr<SimClock> clock;
+    std::unique_ptr<broker::coordination::ClusterClock> cluster_clock;
     std::unique_ptr<EnsembleSession> session;
     broker::cluster::ClusterImage image;
     std::unique_ptr<broker::replication::RollbackGuard> guard;
@@ -156,6 +164,8 @@ class SimBroker {
   void Build();
   void OnImage(const broker::cluster::ImageDelta& delta);
   void Register();
+  void ReadClocks(broker::coordination::ClusterClock::Done done);
+  broker::cluster::ExpiryReport ExpiryReport() const;
   void Close();
   void OnSession(SessionChange change);
   void SessionHolds();
@@ -177,6 +187,7 @@ class SimBroker {
   std::string log_dir_id_;
   std::string upgrade_;
   int disks_ = 0;
+  int64_t clock_error_ms_ = 0;
   Pace pace_;
   bool powered_ = true;
   bool leaving_ = false;
