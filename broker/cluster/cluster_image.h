@@ -48,8 +48,8 @@ struct DiskReport {
   bool operator==(const DiskReport&) const = default;
 };
 
-// The clocks that disagree with a broker's agreed time, and how many minutes they are ahead of it (B42). By the address of
-// the coordinator, or kOwnClock.
+// The clocks that disagree with a broker's agreed time, and how many minutes they are ahead of it (B42). By the address
+// of the coordinator, or kOwnClock.
 using WrongClocks = std::map<std::string, int64_t>;
 
 // See expiry_report.h.
@@ -110,8 +110,8 @@ struct PartitionState {
   // While one replica is in sync and commits nothing: former members that have every committed record, with the ids of
   // their log directories (B31).
   std::map<BrokerId, std::string> eligible = {};
-  int64_t eligible_offset = 0;    // a high watermark: an eligible replica whose log ends below it is outdated
-  bool unclean_accepted = false;  // an operator asked for the election of `unclean_epoch` (B32)
+  int64_t eligible_offset = 0;            // a high watermark: an eligible replica whose log ends below it is outdated
+  bool unclean_accepted = false;          // an operator asked for the election of `unclean_epoch` (B32)
   std::optional<AgreedStart> start = {};  // nullopt: not agreed yet (B39)
   // A planned change of the leader waits until this replica has all that the leader acknowledged (B41).
   BrokerId successor = kNoBroker;

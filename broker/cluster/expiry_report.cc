@@ -83,8 +83,9 @@ std::vector<std::string> WrongClockWarnings(const std::map<int32_t, ExpiryReport
     for (const auto& [whose, minutes] : report.clocks) {
       const bool own = whose == kOwnClock;
       const std::string server = own ? absl::StrCat("broker ", id) : "coordinator " + whose;
-      by_server.emplace(server, absl::StrCat("The clock of ", server, " is ", DescribeClockError(minutes),
-                                             own ? " the cluster's time" : absl::StrCat(" the time of broker ", id), "."));
+      by_server.emplace(server,
+                        absl::StrCat("The clock of ", server, " is ", DescribeClockError(minutes),
+                                     own ? " the cluster's time" : absl::StrCat(" the time of broker ", id), "."));
     }
   }
   std::vector<std::string> warnings;

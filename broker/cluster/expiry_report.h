@@ -1,4 +1,5 @@
-// What a broker publishes about expiry, so that one wrong setting or clock deletes nothing and is named (B42, B43). Pure.
+// What a broker publishes about expiry, so that one wrong setting or clock deletes nothing and is named (B42, B43).
+// Pure.
 #pragma once
 
 #include <cstdint>

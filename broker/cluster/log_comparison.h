@@ -15,8 +15,8 @@ inline constexpr std::string_view kAwaitedBriefly = "is awaited for at most syno
 
 using ReportedLogs = std::map<BrokerId, const ReplicaReport*>;
 
-// The one ordering of logs, for elections, recoveries, adoptions and dry runs: by the last leader epoch, then by the end
-// offset, and a sound log before a damaged one. The start offset does not count, because every replica applies the
+// The one ordering of logs, for elections, recoveries, adoptions and dry runs: by the last leader epoch, then by the
+// end offset, and a sound log before a damaged one. The start offset does not count, because every replica applies the
 // agreed one (B39). A log whose records were all deleted has no epoch, and is compared by its end, which is committed.
 bool IsOlderLog(const ReplicaReport& a, const ReplicaReport& b);
 // Those of `logs` that are first in that order. The result does not depend on the brokers' ids.

@@ -128,8 +128,8 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
     lines.push_back(line + "]");
     if (replica.outdated) outdated.push_back(absl::StrCat(index));
     if (stored.epoch != kNoEpoch) {
-      starts.push_back(
-          absl::StrCat("[", index, ",", stored.epoch.value(), ",", stored.start.offset, ",", stored.start.deleted, "]"));
+      starts.push_back(absl::StrCat("[", index, ",", stored.epoch.value(), ",", stored.start.offset, ",",
+                                    stored.start.deleted, "]"));
     }
   }
   const auto optional = [](const char* name, const std::vector<std::string>& items) {

@@ -46,11 +46,11 @@ std::string GroupSlotPath(int32_t slot);                          // /synod/grou
 std::string KnownBrokerPath(BrokerId id);                         // /synod/known_brokers/1
 std::string MaintenancePath(BrokerId id);                         // /synod/maintenance/1
 std::string TombstonePath(const TopicId& id);                     // /synod/deleted_topics/TOPIC_ID
-std::string RecoveryReportPath(BrokerId broker, std::string_view topic);  // /synod/reports/1/T
-std::string RecoveryStatusPath(std::string_view topic);                   // /synod/recovery/T
-std::string QuarantineReportPath(BrokerId broker, const TopicId& id);     // /synod/quarantine/1/TOPIC_ID
+std::string RecoveryReportPath(BrokerId broker, std::string_view topic);      // /synod/reports/1/T
+std::string RecoveryStatusPath(std::string_view topic);                       // /synod/recovery/T
+std::string QuarantineReportPath(BrokerId broker, const TopicId& id);         // /synod/quarantine/1/TOPIC_ID
 std::string DiskCounterPath(BrokerId broker, std::string_view directory_id);  // /synod/marks/1/DIRECTORY_ID
-std::string LossPath(std::string_view id);                                // /synod/losses/ID
+std::string LossPath(std::string_view id);                                    // /synod/losses/ID
 
 // ---- not in the image ----
 inline constexpr std::string_view kProducerIdBlockPath = "/latest_producer_id_block";

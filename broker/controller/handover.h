@@ -1,8 +1,8 @@
 // A planned change of the leader loses no record that was acknowledged with acks=1 (B41). Pure.
 //
 // The controller first names the successor in the state, under the same leader epoch. From then on the leader answers
-// acks=1 only for replicated records, and marks the successor as ready once that has the earlier ones. If that takes too
-// long, the controller marks it itself. Then it elects the successor.
+// acks=1 only for replicated records, and marks the successor as ready once that has the earlier ones. If that takes
+// too long, the controller marks it itself. Then it elects the successor.
 #pragma once
 
 #include <optional>

@@ -23,8 +23,8 @@ struct CoordinatorTime {
   int64_t time_ms = 0;
 };
 
-// The agreed time advances by the monotonic clock, so a jump of the wall clock counts only after a vote has confirmed it.
-// Any thread may read the time; the rest is for the loop.
+// The agreed time advances by the monotonic clock, so a jump of the wall clock counts only after a vote has confirmed
+// it. Any thread may read the time; the rest is for the loop.
 class ClusterClock final : public Clock {
  public:
   // Clocks that differ by less agree, as for backups (P8).

@@ -28,7 +28,9 @@ class LogRetention {
   bool IsOlderThan(size_t i, int64_t age_ms, int64_t now_ms);
 
  private:
-  size_t sealed() const { return segments_.active_sealed() || segments_.empty() ? segments_.size() : segments_.size() - 1; }
+  size_t sealed() const {
+    return segments_.active_sealed() || segments_.empty() ? segments_.size() : segments_.size() - 1;
+  }
   bool IsExpired(size_t i, int64_t now_ms);
   int64_t ProvablyExpiredOffset(int64_t stable_offset, int64_t now_ms) const;
   // Whether a batch without a timestamp follows the one with the largest timestamp in segment i.

@@ -26,7 +26,8 @@ struct StoredStart {
 
   // The epoch comes first, because a link's rewind lowers the start when a new epoch begins.
   bool IsOlderThan(const StoredStart& other) const {
-    return std::tie(epoch, start.offset, start.deleted) < std::tie(other.epoch, other.start.offset, other.start.deleted);
+    return std::tie(epoch, start.offset, start.deleted) <
+           std::tie(other.epoch, other.start.offset, other.start.deleted);
   }
   bool operator==(const StoredStart&) const = default;
 };

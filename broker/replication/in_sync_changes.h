@@ -1,5 +1,5 @@
-// Writes the changes of in-sync sets and start offsets to the ensemble: those of all partitions together, a few times a second, each by
-// the version of its state (B3).
+// Writes the changes of in-sync sets and start offsets to the ensemble: those of all partitions together, a few times a
+// second, each by the version of its state (B3).
 #pragma once
 
 #include <functional>

@@ -129,7 +129,9 @@ class Partition {
   // it also covers fetched records that are not synced yet.
   bool MayHaveReported() const;
   // This replica appended the records from here on as a leader, and acknowledged none of them; -1: not known (B32).
-  int64_t unacknowledged_from() const { return leadership_ ? leadership_->unacknowledged_from() : unacknowledged_from_; }
+  int64_t unacknowledged_from() const {
+    return leadership_ ? leadership_->unacknowledged_from() : unacknowledged_from_;
+  }
   void SetUnacknowledgedFrom(int64_t offset) { unacknowledged_from_ = offset; }
   // It leads, or may be elected for its log, so the cluster counts on its committed records even before their sync.
   void OnCandidate() { reported_ |= high_watermark_ > 0; }

@@ -167,7 +167,8 @@ Partition::Taken ReplicaStart::TakeOutOfRange(int64_t leader_start) {
   if (!in_force_ || log().start_offset() == log().end_offset() || log().end_offset() <= offset())
     return partition_.StartAnewAt(leader_start);
   SLOG_INFO_LIMITED(
-      "{}: the leader's log starts at offset {}, above the agreed start {}, so this replica keeps its records and waits. "
+      "{}: the leader's log starts at offset {}, above the agreed start {}, so this replica keeps its records and "
+      "waits. "
       "If that lasts, see \"Missing segments\" in docs/runbooks.md",
       partition_.name().ToString(), leader_start, offset());
   return Partition::Taken::kRefused;

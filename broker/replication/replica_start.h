@@ -12,8 +12,8 @@
 namespace synod::broker::replication {
 
 // Loop thread only. The partition owns it.
-// Invariant: while the feature is in force, it erases only below the agreed start, except on a full disk and when a link
-// skips ahead. No other replica follows those exceptions.
+// Invariant: while the feature is in force, it erases only below the agreed start, except on a full disk and when a
+// link skips ahead. No other replica follows those exceptions.
 class ReplicaStart {
  public:
   explicit ReplicaStart(Partition* partition) : partition_(*partition) {}

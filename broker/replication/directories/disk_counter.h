@@ -1,7 +1,7 @@
 // The counter by which the ensemble recognizes an earlier copy of a log directory (B40).
 //
-// Each value is first synced on the disk, as the name of an empty file, and only then written to the ensemble. So a crash
-// or a restored ensemble leaves the disk ahead, and only a disk that went back in time is behind.
+// Each value is first synced on the disk, as the name of an empty file, and only then written to the ensemble. So a
+// crash or a restored ensemble leaves the disk ahead, and only a disk that went back in time is behind.
 #pragma once
 
 #include <cstdint>

@@ -30,7 +30,8 @@ void OutdatedReplicas::Examine() {
     disk.raised_at = -absl::InfiniteDuration();
     if (!disk.counter.IsBehind()) continue;
     SLOG_ERROR(
-        "log directory {} is an earlier copy: its counter is {}, but the ensemble has {}. Its replicas lead only where no "
+        "log directory {} is an earlier copy: its counter is {}, but the ensemble has {}. Its replicas lead only where "
+        "no "
         "current one can. See \"Outdated broker disk\" in docs/runbooks.md",
         disk.directory->path(), disk.directory->contents()->counter, disk.counter.published());
     AddReplicasOf(&disk);

@@ -72,7 +72,8 @@ std::string LossText(const ListedLoss& loss) {
   if (!loss.ranges.empty()) absl::StrAppend(&text, "  Where:  ", Printable(cluster::DescribeRanges(loss)), "\n");
   if (loss.kind == cluster::kOverflowLoss) absl::StrAppend(&text, "  Losses: ", loss.omitted, "\n");
   absl::StrAppend(&text, "  Why:    ", Printable(loss.reason), "\n");
-  if (loss.possible) absl::StrAppend(&text, "  Loss:   possible; no broker can tell whether a record was acknowledged\n");
+  if (loss.possible)
+    absl::StrAppend(&text, "  Loss:   possible; no broker can tell whether a record was acknowledged\n");
   return text;
 }
 

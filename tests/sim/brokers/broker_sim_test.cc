@@ -94,8 +94,8 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
-  for (const std::string must : {"absent brokers", "partitions that served without a minority",
-                                 "wrong clocks", "deletions of records answered", "logs shortened by retention"}) {
+  for (const std::string must : {"absent brokers", "partitions that served without a minority", "wrong clocks",
+                                 "deletions of records answered", "logs shortened by retention"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :
@@ -112,7 +112,8 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"absent coordinators", "minorities that never returned", "power failures of all machines",
-        "stops of all machines in turn", "flipped header bits", "logs without their first segments", "rollbacks", "rollbacks whose zxid had caught up"}) {
+        "stops of all machines in turn", "flipped header bits", "logs without their first segments", "rollbacks",
+        "rollbacks whose zxid had caught up"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must : {"outdated brokers", "outdated directories", "sole in-sync replicas rolled back"}) {

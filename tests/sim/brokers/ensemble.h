@@ -78,7 +78,8 @@ class EnsembleBelow {
   virtual void AddCounts(RunCounts* counts) const = 0;
 
   Calendar calendar;
-  std::vector<absl::Duration> clock_errors = std::vector<absl::Duration>(3);  // of the coordinators, as brokers read them
+  std::vector<absl::Duration> clock_errors =
+      std::vector<absl::Duration>(3);  // of the coordinators, as brokers read them
 };
 
 }  // namespace synod::sim

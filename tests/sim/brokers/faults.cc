@@ -174,7 +174,8 @@ void BrokerFaults::MoveClock() {
   const auto set = [this, broker](absl::Duration error) {
     broker == nullptr ? void(below_->clock_errors[0] = error) : broker->SetClockError(error);
   };
-  say_(broker == nullptr ? "a coordinator's clock jumps" : absl::StrCat("the clock of broker ", broker->id(), " jumps"));
+  say_(broker == nullptr ? "a coordinator's clock jumps"
+                         : absl::StrCat("the clock of broker ", broker->id(), " jumps"));
   set(absl::Hours(24 * 8) * (random_.OneIn(3) ? -1 : 1));
   // It may stay wrong after the faults have ended, so expiry must go on without it.
   world_->At(absl::Milliseconds(random_.Between(10, 12000)), [this, set] {

@@ -110,11 +110,12 @@ void SimBroker::Build() {
   for (int i = 0; i <= id_ % 3; ++i) process.validation.push_back(std::make_unique<SimExecutor>(world_, &pace_));
   process.clock = std::make_unique<SimClock>(world_, absl::Seconds(100 * id_));
   process.clock->wall_jump_ms = clock_error_ms_;
-  process.cluster_clock = std::make_unique<broker::coordination::ClusterClock>(broker::coordination::ClusterClock::Parts{
-      process.clock.get(), process.loop.get(), [this](auto done) { ReadClocks(std::move(done)); },
-      [this] {
-        if (process_->registrar != nullptr) process_->registrar->SetExpiry(ExpiryReport());
-      }});
+  process.cluster_clock =
+      std::make_unique<broker::coordination::ClusterClock>(broker::coordination::ClusterClock::Parts{
+          process.clock.get(), process.loop.get(), [this](auto done) { ReadClocks(std::move(done)); },
+          [this] {
+            if (process_->registrar != nullptr) process_->registrar->SetExpiry(ExpiryReport());
+          }});
   process.cluster_clock->Start();
   process.session = below_->Connect(process.loop.get());
   process.session->OnChange([this](SessionChange change) { OnSession(change); });
@@ -195,7 +196,8 @@ void SimBroker::ReadClocks(broker::coordination::ClusterClock::Done done) {
 }
 
 broker::cluster::ExpiryReport SimBroker::ExpiryReport() const {
-  return {broker::cluster::TopicConfig(&options_, &process_->image).ExpiryDefaults(), process_->cluster_clock->report()};
+  return {broker::cluster::TopicConfig(&options_, &process_->image).ExpiryDefaults(),
+          process_->cluster_clock->report()};
 }
 
 // It answers clients and registers once it knows the cluster.

@@ -75,7 +75,8 @@ class SimBroker {
   // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
   // tail.) REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
-  // Somebody removes the oldest segment files of the partition, as to free a disk. REQUIRES crashed. False: it has none.
+  // Somebody removes the oldest segment files of the partition, as to free a disk. REQUIRES crashed. False: it has
+  // none.
   bool LoseFirstSegments(const broker::TopicPartition& partition);
   // Flips a bit of the base offset, length or leader epoch of a batch, which no checksum covers. REQUIRES crashed.
   // `checkpointed`: only in a batch that the checkpoint knows. False: there is none.

@@ -76,8 +76,16 @@ broker::log::Volume SimVolume::Attach(World* world, const Pace* pace, Executor* 
   // Small files, so that they are reused often. With one file there is no write-ahead log.
   const uint64_t file_bytes = uint64_t{1024} << random_.Below(4);
   const broker::log::WalOptions wal{file_bytes * random_.Between(1, 8), file_bytes, random_.Next()};
-  return {path_, disk_.get(), threads_.get(), &threads_->worker, &threads_->reads, this, [this] { return Verify(); },
-          wal, broker::log::ForEachInTurn, [this] { return id_; }};
+  return {path_,
+          disk_.get(),
+          threads_.get(),
+          &threads_->worker,
+          &threads_->reads,
+          this,
+          [this] { return Verify(); },
+          wal,
+          broker::log::ForEachInTurn,
+          [this] { return id_; }};
 }
 
 void SimVolume::Crash(CrashKind kind) {

@@ -24,7 +24,7 @@ class ExpiryDefaultsTest : public ::testing::Test {
  protected:
   ExpiryDefaultsTest() {
     TopicInfo topic;
-    topic.id = TopicId(1, 1);
+    topic.id.bytes[0] = 1;
     topic.partitions.emplace_back().replicas = {BrokerId(1), BrokerId(2)};
     Put(TopicPath("t"), EncodeTopic(topic));
   }

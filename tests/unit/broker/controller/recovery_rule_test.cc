@@ -62,7 +62,9 @@ TEST_F(RecoveryRuleTest, K12AReplicaThatMissedADeletionIsNotInSync) {
 }
 
 TEST_F(RecoveryRuleTest, B39TheStartIsTheLatestThatAReplicaHasStored) {
-  const auto start = [this] { return DecideRecovery(restored_, reports_, brokers_, {}, LeaderEpoch(0)).partition->state->start; };
+  const auto start = [this] {
+    return DecideRecovery(restored_, reports_, brokers_, {}, LeaderEpoch(0)).partition->state->start;
+  };
   restored_.state->start = AgreedStart{.offset = 10};
   Report(1, 7, 1, {1, 2}, 7, 65).start_offset = 60;  // it has erased for itself
   Report(2, 7, 1, {1, 2}, 7, 65);

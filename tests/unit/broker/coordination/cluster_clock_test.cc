@@ -39,7 +39,8 @@ class ClusterClockTest : public ::testing::Test, public Clock {
     loop_.PostAfter(answer_delay_, [done = std::move(done), times]() mutable { done(times); });
   }
   void Start() {
-    clock_.emplace(ClusterClock::Parts{this, &loop_, [this](auto done) { Read(std::move(done)); }, [this] { ++reports_; }});
+    clock_.emplace(
+        ClusterClock::Parts{this, &loop_, [this](auto done) { Read(std::move(done)); }, [this] { ++reports_; }});
     clock_->Start();
     ASSERT_TRUE(loop_.RunUntil([this] { return clock_->has_voted(); }));
   }

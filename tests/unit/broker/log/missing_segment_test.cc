@@ -94,8 +94,8 @@ TEST_F(MissingSegmentTest, ALoweredStartIsDamageAfterACrash) {
 }
 
 TEST(StartMark, OtherNamesAreNoMarks) {
-  for (const char* name : {"start.", "start.1.2.3", "start.1.2.3.4", "start.1.2.1.04", "start.-2.0.0.0", "start.1.2.1.x",
-                           "start.1.2.1.2.new", "00000000000000000000.log"}) {
+  for (const char* name : {"start.", "start.1.2.3", "start.1.2.3.4", "start.1.2.1.04", "start.-2.0.0.0",
+                           "start.1.2.1.x", "start.1.2.1.2.new", "00000000000000000000.log"}) {
     EXPECT_EQ(StartMark::FromName(name), std::nullopt) << name;
   }
   EXPECT_EQ(StartMark::FromName("start.-1.0.0.9"), (StartMark{.erased = 9}));
