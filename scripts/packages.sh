@@ -43,6 +43,8 @@ tests=(
   libsasl2-modules libsasl2-modules-gssapi-mit
   # the alert rules, the dashboard, the Helm chart, the runbooks and the manual
   prometheus python3-yaml jq python3-markdown-it
+  # the model of replication
+  spin
   # the console
   chromium chromium-driver python3-selenium python3-jsonschema fonts-dejavu-core fonts-liberation
 )

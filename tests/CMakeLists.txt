@@ -160,7 +160,7 @@ synod_test(support_test SOURCES unit/support/linearizability_test.cc DEPS test_s
 # What other projects compile or include.
 set(client_sources coordinator/base coordinator/access coordinator/tls coordinator/client coordinator/recipes proto)
 
-foreach(area lint harness sim exhaustive integration chaos overload bench interop operations security migration console python fuzz compatibility packaging scripts)
+foreach(area lint harness sim exhaustive model integration chaos overload bench interop operations security migration console python fuzz compatibility packaging scripts)
   add_subdirectory(${area})
 endforeach()
 
