@@ -17,6 +17,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       epoch_before_(beginning.last_epoch),
       lag_time_max_(beginning.lag_time_max),
       began_at_(beginning.now),
+      replicas_changed_at_(beginning.now),
       first_log_start_(beginning.log_start),
       acknowledged_end_(beginning.unacknowledged_from < 0 ? beginning.epoch_start : beginning.unacknowledged_from),
       synced_offset_(beginning.synced_offset),
@@ -91,6 +92,7 @@ bool Leadership::CanServe(BrokerId id, int64_t offset) const {
 }
 
 void Leadership::SetAssignment(Assignment assignment) {
+  if (assignment.registered != assignment_.registered) replicas_changed_at_ = now_;
   assignment_ = std::move(assignment);
   Advance();
 }
@@ -148,9 +150,11 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
 std::optional<int64_t> Leadership::FirstStart(absl::Duration now) const {
   int64_t lowest = first_log_start_;
   for (const BrokerId id : state_.isr.size() > 1 ? state_.isr : assignment_.replicas) {
-    if (id == self_ || !assignment_.registered.contains(id)) continue;
+    if (id == self_) continue;
     const int64_t start = StartOf(id);
-    if (start < 0 && now - began_at_ <= lag_time_max_) return std::nullopt;
+    // A replica whose log ends before this one starts cannot fetch, and never says.
+    const bool awaited = !assignment_.registered.contains(id) || now - replicas_changed_at_ <= lag_time_max_;
+    if (start < 0 && awaited) return std::nullopt;
     if (start >= 0) lowest = std::min(lowest, start);
   }
   return lowest;
@@ -160,7 +164,9 @@ std::optional<AgreedStart> Leadership::NextStart(absl::Duration now) const {
   if (!assignment_.agrees_start) return state_.start;
   if (state_.start.has_value()) return state_.start->RaisedTo(wanted_start_);
   const std::optional<int64_t> first = FirstStart(now);
-  return first.has_value() ? std::optional(wanted_start_.RaisedTo({.offset = *first})) : std::nullopt;
+  // What has expired or was deleted needs no other replica's word.
+  if (!first.has_value() && wanted_start_ == AgreedStart()) return std::nullopt;
+  return wanted_start_.RaisedTo({.offset = first.value_or(0)});
 }
 
 bool Leadership::OnlyMovesStart(cluster::PartitionState wanted) const {

@@ -198,6 +198,7 @@ class Leadership {
   const LeaderEpoch epoch_before_;  // of the record before epoch_start_
   const absl::Duration lag_time_max_;
   const absl::Duration began_at_;
+  absl::Duration replicas_changed_at_;  // a broker registered or left, or this epoch began
   const int64_t first_log_start_;
   AgreedStart wanted_start_;
   bool start_is_urgent_ = false;  // until the state has wanted_start_
