@@ -434,6 +434,8 @@ node::Figures Server::Impl::Figures() const {
   node::Figures figures = node == nullptr ? node::Figures() : node->GetFigures();
   figures.broker = options.id;
   figures.readiness.leaving = leaving;
+  // Until Run, a signal ends the process instead of shutting it down, so nobody may be told that it is ready.
+  figures.readiness.registered &= running;
   if (ensemble != nullptr) figures.ensemble = coordination::SessionStateName(ensemble->state());
   if (listeners != nullptr) AddListenerFigures(config, *listeners, &figures);
   return figures;
