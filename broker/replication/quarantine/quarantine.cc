@@ -14,9 +14,9 @@
 #include "broker/log/shortage.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/model/topic_settings.h"
+#include "broker/replication/quarantine/made_up_id.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/absl_view.h"
-#include "coordinator/base/crc32c.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
@@ -178,13 +178,7 @@ absl::Status Quarantine::Load() {
 }
 
 // The same for all partitions of a topic within one run, and different for every run and broker.
-TopicId Quarantine::MakeUpId(const std::string& topic) const {
-  const uint64_t halves[] = {static_cast<uint64_t>(loaded_ms_),
-                             uint64_t{Crc32c(topic)} << 32 | static_cast<uint32_t>(parts_.self.value())};
-  TopicId id;
-  for (size_t i = 0; i < id.bytes.size(); ++i) id.bytes[i] = static_cast<uint8_t>(halves[i / 8] >> (56 - 8 * (i % 8)));
-  return id;
-}
+TopicId Quarantine::MakeUpId(const std::string& topic) const { return MadeUpId(loaded_ms_, topic, parts_.self); }
 
 absl::Status Quarantine::Add(const TopicPartition& name, TopicId id, std::optional<Log> summary) {
   const std::string& log_dir = parts_.log_dir;

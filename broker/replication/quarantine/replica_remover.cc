@@ -10,6 +10,7 @@
 #include "broker/log/invariant.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/loss_reports.h"
+#include "broker/replication/quarantine/made_up_id.h"
 #include "broker/replication/replica_directory.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
@@ -113,6 +114,8 @@ void ReplicaRemover::ReportIfVanished(LogDirectory* directory, const TopicPartit
   const Quarantine::Log& log = directory->quarantine()->contents().at({topic_id, name});
   if (log.end_offset >= 0 && log.bytes == 0) return;
   const LeaderEpoch journaled = parts_.directories->journal().Latest({topic_id, name.partition}).epoch;
+  // A crash came between making up the id and the move. No topic has ever had that id.
+  if (journaled == kNoEpoch && IsMadeUp(topic_id, name.topic, directory->broker())) return;
   ReportVanished(*directory, name, topic_id, {std::max(log.last_epoch, journaled), log.end_offset});
 }
 

@@ -11,7 +11,9 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/log_files.h"
+#include "broker/log/recovery.h"
 #include "broker/log/wal/wal_replay.h"
+#include "broker/replication/quarantine/made_up_id.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -339,6 +341,17 @@ TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
   Create({1}, /*stored=*/false);
   brokers_.ensemble.Commit({cluster::Write::DeleteTree(cluster::TopicPath("t"))});
   EXPECT_EQ(Settled(), Lines{"topic-vanished t-0"});
+}
+
+TEST_F(LossTest, B32ALogWhoseMoveToQuarantineWasInterruptedIsNoVanishedTopic) {
+  Create({1}, /*stored=*/false);
+  Kill(1);
+  brokers_.DeleteTopic("t");
+  ASSERT_TRUE(log::RemoveTree(&brokers_.disk(1), "/data/t-0/checkpoint").ok());
+  brokers_.disk(1).Put("/data/t-0/partition.metadata", log::EncodeMetadata(MadeUpId(5, "t", BrokerId(1))));
+  brokers_.Start(1);
+  EXPECT_EQ(Settled(), Lines{});
+  EXPECT_EQ(brokers_.at(1).replicas->quarantined().size(), 1u);
 }
 
 TEST_F(LossTest, B32ALogThatARecoveryLeftOutIsAnAcknowledgedLoss) {
