@@ -279,8 +279,8 @@ class LossRun {
     }
     for (const auto& [id, end] : lost.holders) {
       SimBroker& holder = parts_.broker(id);
-      // The records may have been deleted by the time that the holder returns.
-      if (!holder.powered() || partition.topic == kTrimmedTopic) continue;
+      // The records may have been deleted by the time that the holder returns, or an old disk may have replaced them.
+      if (!holder.powered() || holder.counts().rolled_back > 0 || partition.topic == kTrimmedTopic) continue;
       const auto has_them = [&, end = end](const auto& copy) {
         return copy.first.second.topic.starts_with(partition.ToString() + "-truncated-") &&
                copy.second.end_offset >= end;

@@ -131,7 +131,9 @@ void Restores::GiveUpOnLostLogs(const std::string& topic, const std::function<bo
   if (!node.has_value()) return;
   broker::cluster::RecoveryStatus status = *broker::cluster::DecodeRecoveryStatus(node->data);
   for (const auto& [cause, partitions] : status.waiting) {
-    if (cause.second.find("lost") == std::string::npos || Contains(status.without, cause.first)) continue;
+    // The erased log of a sole member counts as outdated, because it ends before the stored position.
+    const bool lost = cause.second.find("lost") != std::string::npos || cause.second == "has an outdated log";
+    if (!lost || Contains(status.without, cause.first)) continue;
     if (!std::all_of(partitions.begin(), partitions.end(), expected)) continue;
     ++(*counts_)["recoveries without a broker"];
     status.without.push_back(cause.first);

@@ -13,7 +13,15 @@ std::string TruncationChecker::Check(broker::replication::Replicas* replicas) {
         wrong = key.second.topic + " has lost records in quarantine (B28)";
     }
   }
+  std::set<broker::TopicPartition> moved;
+  // A replica that has moved to quarantine as a whole may be followed by a new one at once.
+  for (const auto& directory : replicas->directories()) {
+    for (const auto& [key, log] : directory->quarantine()->contents()) {
+      if (quarantined_.insert(key).second) moved.insert(key.second);
+    }
+  }
   replicas->ForEach([&](const broker::replication::Partition* partition) {
+    if (moved.contains(partition->name())) seen_.erase({partition->topic_id(), partition->name().partition});
     if (wrong.empty()) wrong = CheckReplica(*partition);
   });
   return wrong;

@@ -35,6 +35,7 @@ class TruncationChecker {
   std::map<std::pair<broker::TopicId, int32_t>, Seen> seen_;
   std::map<broker::TopicId, int64_t> copy_ends_;  // of all that was ever set aside
   std::set<broker::TopicId> used_;                // of those: they have excused a truncation
+  std::set<std::pair<broker::TopicId, broker::TopicPartition>> quarantined_;
   bool rotted_ = false;
 };
 
