@@ -149,15 +149,16 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
 // ISR may have missed a deletion, so it counts only if the leader would otherwise decide alone.
 std::optional<int64_t> Leadership::FirstStart(absl::Duration now) const {
   int64_t lowest = first_log_start_;
+  bool complete = true;
+  bool one_is_stuck = false;
   for (const BrokerId id : state_.isr.size() > 1 ? state_.isr : assignment_.replicas) {
-    if (id == self_) continue;
-    const int64_t start = StartOf(id);
-    // A replica whose log ends before this one starts cannot fetch, and never says.
-    const bool awaited = !assignment_.registered.contains(id) || now - replicas_changed_at_ <= lag_time_max_;
-    if (start < 0 && awaited) return std::nullopt;
+    const int64_t start = id == self_ ? lowest : StartOf(id);
     if (start >= 0) lowest = std::min(lowest, start);
+    complete &= start >= 0;
+    // A replica whose log ends before this one starts never says, and cannot fetch before there is a value.
+    one_is_stuck |= start < 0 && assignment_.registered.contains(id) && now - replicas_changed_at_ > lag_time_max_;
   }
-  return lowest;
+  return complete || one_is_stuck ? std::optional(lowest) : std::nullopt;
 }
 
 std::optional<AgreedStart> Leadership::NextStart(absl::Duration now) const {
@@ -230,7 +231,8 @@ void Leadership::Advance() {
     if (now_ - follower.caught_up_at <= lag_time_max_) offset = std::min(offset, follower.synced_offset);
   }
   // Whatever is committed with the last follower must lie below the position that its removal records (B26).
-  if (changing_.has_value() && state_.isr.size() > 1 && changing_->alone_at.offset > 0)
+  // That includes the position 0, under which a restarted member leads without a comparison.
+  if (changing_.has_value() && state_.isr.size() > 1 && changing_->isr.size() == 1 && assignment_.compares_logs)
     offset = std::min(offset, changing_->alone_at.offset);
   high_watermark_ = std::max(high_watermark_, offset);
 }

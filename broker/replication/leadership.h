@@ -90,6 +90,8 @@ class Leadership {
   bool under_min_insync() const { return static_cast<int32_t>(state_.isr.size()) < assignment_.min_insync_replicas; }
   bool under_replicated() const { return state_.isr.size() < assignment_.replicas.size(); }
   bool linked() const { return assignment_.linked; }
+  // Another replica could take over if this one is damaged.
+  bool CanResign() const { return state_.leader != self_ || Resignation().has_value(); }
   // Another replica is about to lead, so no record may be acknowledged before it is replicated (B41).
   bool hands_over() const { return state_.successor != kNoBroker; }
   int64_t unacknowledged_from() const { return std::max(high_watermark_, acknowledged_end_); }

@@ -6,4 +6,5 @@ synod_test(exhaustive_test SOURCES ${sources} DEPS coordinator_node coordinator_
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/outages/*.cc)
 synod_test(outage_test SOURCES ${sources} DEPS broker_sim OPTIMIZED TIMEOUT 3600 SHARE SYNOD_SEARCH_PERCENT=2)
 
-synod_test(election_search_test SOURCES elections/small_partition.cc elections/election_search_test.cc DEPS broker_sim OPTIMIZED)
+synod_test(election_search_test SOURCES elections/small_partition.cc elections/election_search_test.cc DEPS broker_sim OPTIMIZED
+  SHARE SYNOD_SEARCH_PERCENT=50)

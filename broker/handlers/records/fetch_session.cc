@@ -255,6 +255,12 @@ void FetchSession::Accept(Entry* entry) {
     entry->error = ErrorCode::kNotLeaderOrFollower;
     return;
   }
+  if (beyond && for_follower() && log.damaged_from() >= 0 && entry->partition->leadership()->CanResign()) {
+    // The damage may be what makes this log shorter, so nobody truncates on its word.
+    entry->diverging = {};
+    entry->error = ErrorCode::kKafkaStorageError;
+    return;
+  }
   if (entry->diverging.end_offset >= 0) return;
   if (offset < log.start_offset() || offset > log.end_offset()) {
     entry->error = ErrorCode::kOffsetOutOfRange;

@@ -1,8 +1,7 @@
-// B26, B31, B39 and B40 in every state of a small partition. SYNOD_SEARCH_PERCENT=100 takes the larger bounds.
+// B26, B31, B39 and B40 in every state of a small partition. CI writes one record, and the full search two.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <cstdlib>
 #include <functional>
 #include <iostream>
 #include <string>
@@ -12,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "tests/exhaustive/elections/small_partition.h"
+#include "tests/support/search_share.h"
 
 namespace synod::broker::search {
 namespace {
@@ -54,8 +54,7 @@ class Search {
 };
 
 Bounds WithFault(DiskFault fault, Absence absence) {
-  const auto number = [](const char* name, int usual) { return std::getenv(name) ? std::atoi(std::getenv(name)) : usual; };
-  return {.records = number("R", 1), .crashes = number("C", 3), .fault = fault, .absence = absence};
+  return {.records = SearchShare(2), .fault = fault, .absence = absence};
 }
 
 void ExpectNoLoss(const Bounds& bounds) {

@@ -27,7 +27,8 @@ SmallPartition::SmallPartition(const Bounds& bounds) : left_(bounds) {
   for (int b = 0; b < kBrokers; ++b) partition_.replicas.emplace_back(b);
   partition_.state = controller::FirstState(partition_, Registered(), LeaderEpoch(0));
   partition_.state->start = AgreedStart();
-  for (int b = 0; b < kBrokers; ++b) Look(b);
+  Look(0);
+  Settle();
 }
 
 void SmallPartition::ForEachSuccessor(const Visit& visit) const {
@@ -38,16 +39,23 @@ void SmallPartition::ForEachSuccessor(const Visit& visit) const {
     next.Settle();
     visit(name, b, std::move(next));
   };
+  // A leader that runs stays, so no election can follow.
+  if (left_.crashes == 0 && (Leads(0) || Leads(1) || Leads(2))) return;
+  constexpr const char* kCrashes[] = {"",          "0 crashes",     "1 crashes",     "0 and 1 crash",
+                                      "2 crashes", "0 and 2 crash", "1 and 2 crash", "all crash"};
+  for (int set = 1; set < 1 << kBrokers; ++set)
+    attempt(left_.crashes > 0, kCrashes[set], -1, [set](SmallPartition& next) { return next.Crash(set); });
   attempt(true, "the controller decides", -1, [](SmallPartition& next) { return next.Control(); });
-  attempt(change_.has_value(), "the leader's write arrives", -1, [](SmallPartition& next) { return next.LandChange(); });
+  attempt(change_.has_value(), "the leader's write arrives", -1,
+          [](SmallPartition& next) { return next.LandChange(); });
   for (int b = 0; b < kBrokers; ++b) {
     const Broker& broker = brokers_[b];
-    attempt(broker.runs && !broker.is_current, "reads the state", b, [b](auto& next) { return next.Look(b); });
+    attempt(broker.runs && partition_.state->leader == BrokerId(b) && IsInSync(b), "reads the state", b,
+            [b](auto& next) { return next.Look(b); });
     attempt(Leads(b) && left_.records > 0, "appends", b, [b](auto& next) { return next.Append(b); });
     attempt(Leads(b) && left_.deletes, "deletes records", b, [b](auto& next) { return next.Delete(b); });
     attempt(Leads(b) && !change_.has_value(), "begins a change", b, [b](auto& next) { return next.BeginChange(b); });
     attempt(broker.runs && !Leads(b), "fetches", b, [b](auto& next) { return next.Fetch(b); });
-    attempt(broker.runs && left_.crashes > 0, "crashes", b, [b](auto& next) { return next.Crash(b); });
     attempt(!broker.runs && broker.registered, "loses its session", b, [b](auto& next) { return next.Expire(b); });
     if (broker.runs) continue;
     attempt(true, "starts", b, [b](auto& next) { return next.Start(b, DiskFault::kNone, 0); });
@@ -70,12 +78,13 @@ std::string SmallPartition::Key() const {
   for (const Broker& broker : brokers_) {
     AppendLog(broker.log, &key);
     absl::StrAppend(&key, broker.high_watermark, broker.runs, broker.registered, broker.life, broker.disk,
-                    broker.outdated, broker.epoch.value(), broker.is_current, broker.reported);
+                    broker.outdated, broker.reported);
     if (!broker.leadership.has_value()) continue;
     const replication::Leadership& leadership = *broker.leadership;
-    absl::StrAppend(&key, cluster::EncodePartitionState(leadership.state()), leadership.state().version == state.version,
-                    leadership.epoch_start(), leadership.WantsToMoveStart(now_), broker.changing, broker.told_of_brokers);
-    for (const std::string& told : broker.told_of_followers) absl::StrAppend(&key, told, "|");
+    absl::StrAppend(&key, cluster::EncodePartitionState(leadership.state()),
+                    leadership.state().version == state.version, leadership.epoch_start(),
+                    leadership.WantsToMoveStart(now_), broker.changing, broker.told_of_brokers);
+    for (int b = 0; b < kBrokers; ++b) absl::StrAppend(&key, broker.told_of_followers[b], broker.removed[b], "|");
   }
   return key;
 }
@@ -83,7 +92,7 @@ std::string SmallPartition::Key() const {
 bool SmallPartition::IsStuck() const {
   bool compared = false;
   return partition_.state->leader == kNoBroker && !Decision(&compared).has_value() &&
-         std::ranges::all_of(brokers_, [](const Broker& broker) { return broker.runs && broker.is_current; });
+         std::ranges::all_of(brokers_, [](const Broker& broker) { return broker.runs; });
 }
 
 // ---- what the product's rules are told ----
@@ -146,8 +155,15 @@ std::optional<cluster::PartitionState> SmallPartition::Decision(bool* compared) 
   return controller::StateAfter(*comparison, partition_, reports, registered, rules);
 }
 
-bool SmallPartition::Leads(int b) const {
-  return brokers_[b].leadership.has_value() && brokers_[b].leadership->state().leader == BrokerId(b);
+bool SmallPartition::IsInSync(int b) const {
+  const auto member = partition_.state->registrations.find(BrokerId(b));
+  return member != partition_.state->registrations.end() && member->second == RegistrationOf(b);
+}
+
+std::string SmallPartition::RegisteredLives() const {
+  std::string lives;
+  for (const Broker& broker : brokers_) absl::StrAppend(&lives, broker.registered ? broker.life : 0);
+  return lives;
 }
 
 // ---- steps ----
@@ -155,18 +171,10 @@ bool SmallPartition::Leads(int b) const {
 bool SmallPartition::Look(int b) {
   Broker& broker = brokers_[b];
   const cluster::PartitionState& state = *partition_.state;
-  const auto member = state.registrations.find(BrokerId(b));
-  const bool in_sync = member != state.registrations.end() && member->second == RegistrationOf(b);
-  const bool same_epoch = std::exchange(broker.epoch, state.leader_epoch) == state.leader_epoch;
-  broker.is_current = true;
-  broker.reported = state.leader == kNoBroker && cluster::ReportsItsLog(partition_, Registered().at(BrokerId(b)));
-  if (in_sync && state.leader != kNoBroker) broker.outdated = false;
-  if (!same_epoch || state.leader != BrokerId(b)) broker.leadership.reset();
-  if (state.leader != BrokerId(b) || !in_sync) return true;
-  broker.told_of_brokers.clear();
-  for (const Broker& other : brokers_) absl::StrAppend(&broker.told_of_brokers, other.registered ? other.life : 0);
-  if (broker.leadership.has_value()) {
+  broker.told_of_brokers = RegisteredLives();
+  if (Leads(b) && broker.leadership->state().leader_epoch == state.leader_epoch) {
     broker.changing &= state.version == broker.leadership->state().version;
+    for (const BrokerId id : broker.leadership->state().isr) broker.removed[id.value()] |= !Contains(state.isr, id);
     broker.leadership->SetAssignment(Assignment());
     broker.leadership->OnState(state);
     return true;
@@ -179,6 +187,7 @@ bool SmallPartition::Look(int b) {
   const int64_t end = std::ssize(broker.log);
   broker.high_watermark = std::max(broker.high_watermark, state.start->offset);
   broker.told_of_followers = {};
+  broker.removed = {};
   broker.changing = false;
   broker.leadership.emplace(BrokerId(b),
                             replication::Leadership::Beginning{.state = state,
@@ -197,7 +206,7 @@ bool SmallPartition::Append(int b) {
   if (broker.leadership->under_min_insync()) return false;
   --left_.records;
   broker.leadership->OnAppended(std::ssize(broker.log), now_);
-  broker.log.push_back(broker.epoch);
+  broker.log.push_back(broker.leadership->state().leader_epoch);
   broker.leadership->OnSynced(std::ssize(broker.log));
   return true;
 }
@@ -213,13 +222,13 @@ bool SmallPartition::Delete(int b) {
 bool SmallPartition::Fetch(int b) {
   Broker& follower = brokers_[b];
   int l = 0;
-  while (l < kBrokers && !(Leads(l) && brokers_[l].epoch == follower.epoch)) ++l;
+  while (l < kBrokers && !Leads(l)) ++l;
   if (l == kBrokers) return false;
   Broker& leader = brokers_[l];
   const int64_t offset = std::ranges::mismatch(follower.log, leader.log).in1 - follower.log.begin();
   leader.leadership->OnFetched(BrokerId(b), follower.life, offset, 0, std::ssize(leader.log), now_);
-  // Leadership also remembers whether the follower was removed since.
-  leader.told_of_followers[b] = absl::StrCat(follower.life, offset, Contains(leader.leadership->state().isr, BrokerId(b)));
+  leader.told_of_followers[b] = absl::StrCat(follower.life, offset);
+  leader.removed[b] = false;
   follower.log = leader.log;
   follower.high_watermark = std::max(follower.high_watermark, leader.leadership->high_watermark());
   return true;
@@ -247,18 +256,20 @@ bool SmallPartition::Control() {
   return next.has_value();
 }
 
-bool SmallPartition::Crash(int b) {
+bool SmallPartition::Crash(int set) {
   --left_.crashes;
-  Broker& broker = brokers_[b];
-  broker.runs = broker.is_current = false;
-  broker.epoch = kNoEpoch;
-  broker.leadership.reset();
+  for (int b = 0; b < kBrokers; ++b) {
+    Broker& broker = brokers_[b];
+    if ((set >> b & 1) == 0) continue;
+    if (!std::exchange(broker.runs, false)) return false;
+    if (!broker.reported) broker.high_watermark = 0;  // nothing will read it
+    broker.leadership.reset();
+  }
   return true;
 }
 
 bool SmallPartition::Expire(int b) {
   brokers_[b].registered = brokers_[b].reported = false;
-  OnEnsembleChanged();
   return true;
 }
 
@@ -275,29 +286,29 @@ bool SmallPartition::Start(int b, DiskFault fault, size_t length) {
     broker.outdated = fault == DiskFault::kOld;
     left_.fault = DiskFault::kNone;
   }
-  OnEnsembleChanged();
   return true;
 }
 
 void SmallPartition::Write(cluster::PartitionState state) {
   const AgreedStart before = *partition_.state->start;
   if (!state.start.has_value() || state.start->RaisedTo(before) != *state.start) violation_ = "the agreed start falls";
-  if (state.start.value_or(before).offset > std::ssize(committed_)) violation_ = "the start passes the committed records";
+  if (state.start.value_or(before).offset > std::ssize(committed_))
+    violation_ = "the start passes the committed records";
   state.version = partition_.state->version + 1;
   partition_.state = std::move(state);
-  for (Broker& broker : brokers_) broker.is_current = broker.reported = false;
-}
-
-// Registrations matter only to a leader.
-void SmallPartition::OnEnsembleChanged() {
-  for (Broker& broker : brokers_) broker.is_current &= !broker.leadership.has_value();
+  for (Broker& broker : brokers_) broker.reported = false;
 }
 
 // With no allowed lag, a leader may remove any follower that is behind. It need not, so this covers every longer lag.
 void SmallPartition::Settle() {
   now_ += absl::Seconds(1);
-  for (Broker& broker : brokers_) {
-    if (!broker.leadership.has_value()) continue;
+  const bool has_leader = partition_.state->leader != kNoBroker;
+  for (int b = 0; b < kBrokers; ++b) {
+    Broker& broker = brokers_[b];
+    if (!broker.runs) continue;
+    if (has_leader && IsInSync(b)) broker.outdated = false;
+    if (!has_leader) broker.reported = cluster::ReportsItsLog(partition_, Registered().at(BrokerId(b)));
+    if (!Leads(b)) continue;
     broker.leadership->OnTime(now_);
     broker.leadership->CheckInvariants(std::ssize(broker.log));
     broker.high_watermark = broker.leadership->high_watermark();

@@ -1,5 +1,8 @@
-// One partition with three replicas and min.insync.replicas=2, for a search of all its states. The leader is the product's
-// Leadership, and the controller its NextState and CompareLogs. Only logs, registrations and the ensemble are modelled.
+// One partition with three replicas and min.insync.replicas=2, for a search of all its states. The leader is the
+// product's Leadership, and the controller its NextState and CompareLogs. Only logs, registrations and the ensemble are
+// modelled.
+//
+// A leader learns of changes late, and its write can arrive after its crash. Followers learn of them at once.
 #pragma once
 
 #include <array>
@@ -21,7 +24,7 @@ enum class DiskFault : uint8_t { kNone, kReplaced, kOld, kOldAndUnrecognized };
 
 struct Bounds {
   int records = 1;
-  int crashes = 2;
+  int crashes = 1;                     // each of any set of brokers
   DiskFault fault = DiskFault::kNone;  // it strikes once
   controller::Absence absence = controller::Absence::kWaitIsOver;
   bool deletes = false;  // the leader may raise the start offset
@@ -54,13 +57,12 @@ class SmallPartition {
     int life = 1;
     int disk = 0;
     bool outdated = false;
-    LeaderEpoch epoch = kNoEpoch;  // of the last state that it saw
-    bool is_current = false;       // it has seen the present state and registrations
     bool reported = false;
     std::optional<replication::Leadership> leadership;
     // What the leadership was told, because its members are private.
     std::string told_of_brokers;
     std::array<std::string, kBrokers> told_of_followers;
+    std::array<bool, kBrokers> removed = {};  // from the ISR, since its last fetch
     bool changing = false;
   };
   struct Change {
@@ -74,7 +76,9 @@ class SmallPartition {
   replication::Assignment Assignment() const;
   cluster::ReplicaReport ReportOf(int b) const;
   std::optional<cluster::PartitionState> Decision(bool* compared) const;
-  bool Leads(int b) const;
+  bool Leads(int b) const { return brokers_[b].leadership.has_value(); }
+  bool IsInSync(int b) const;
+  std::string RegisteredLives() const;
 
   // Each returns whether the step is possible.
   bool Look(int b);
@@ -84,13 +88,12 @@ class SmallPartition {
   bool BeginChange(int b);
   bool LandChange();
   bool Control();
-  bool Crash(int b);
+  bool Crash(int set);  // of brokers, as bits
   bool Expire(int b);
   bool Start(int b, DiskFault fault, size_t length);
 
   void Write(cluster::PartitionState state);
-  void OnEnsembleChanged();
-  // Lets time pass, and takes in what the leaders have committed.
+  // Lets time pass, takes in what the leader has committed, and has the running brokers report.
   void Settle();
 
   Bounds left_;
