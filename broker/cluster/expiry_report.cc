@@ -89,6 +89,7 @@ std::vector<std::string> WrongClockWarnings(const std::map<int32_t, ExpiryReport
     }
   }
   std::vector<std::string> warnings;
+  warnings.reserve(by_server.size());
   for (const auto& [server, warning] : by_server) warnings.push_back(warning);
   return warnings;
 }

@@ -14,7 +14,7 @@ namespace synod::broker::cluster {
 namespace {
 
 // What a state reserves for its last members: enough for any two offsets, or for two of 13 digits and a handover.
-constexpr size_t kStartBytes = 80;
+constexpr size_t kStartBytes = 88;
 
 // "PLAINTEXT://host:9092", "PLAINTEXT://[::1]:9092".
 bool ParseEndpoint(const std::string& text, Endpoint* out) {

@@ -179,8 +179,8 @@ class ComparisonRule {
 
   bool IsKnownToBeOutdated(BrokerId id, const ReplicaReport& log) const {
     // While replicas are eligible, nothing is committed beyond the stored position.
-    const bool complete =
-        HasSoleMember() && !state_.eligible.empty() && state_.alone_at.offset > 0 && Covers(Vouched(log), state_.alone_at);
+    const bool complete = HasSoleMember() && !state_.eligible.empty() && state_.alone_at.offset > 0 &&
+                          Covers(Vouched(log), state_.alone_at);
     if (log.outdated && !complete) return true;
     if (HasSoleMember() && id == state_.isr.front()) return !Reaches(log, state_.alone_at);
     return (HasSoleMember() && log.end_offset < state_.eligible_offset) ||

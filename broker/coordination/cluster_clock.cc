@@ -74,6 +74,7 @@ void ClusterClock::OnBrokers(const cluster::ClusterImage& image, BrokerId self) 
 // majority: this host, then the time that was last confirmed, or else the other brokers.
 std::optional<int64_t> ClusterClock::Winner() {
   std::vector<int64_t> clocks;
+  clocks.reserve(coordinators_.size() + peers_.size() + 2);
   for (const CoordinatorTime& coordinator : coordinators_) clocks.push_back(coordinator.time_ms);
   std::optional<int64_t> winner = MajorityOf(clocks);
   clocks.push_back(host_when_read_);

@@ -1,18 +1,16 @@
 """`synod backup` with a bucket that refuses, fails or is emptied, with other histories (P7), and with wrong clocks (P8)."""
 import json
 import os
-import struct
 import sys
 import time
 from pathlib import Path
-from unittest import mock
 
 import pytest
 
-from tests import BIN
 from tests.harness.hosts import eventually, run
 from tests.harness.pytest_suite import run_pytest
 from tests.harness.s3_mock import S3Mock
+from tests.harness.wall_clock import clock_off_by
 from tests.operations.backup_support import DEADLINE, Background, metric, verify, write
 
 HOUR = 3600
@@ -36,13 +34,6 @@ def empty_bucket(site, monkeypatch):
 @pytest.fixture(name="store")
 def store_arguments(site, bucket):
     return bucket.store(site.path)
-
-
-def clock_off_by(seconds, path):
-    """The wall clock of the programs that are started within. A later call with the same path moves it."""
-    with open(os.open(path, os.O_WRONLY | os.O_CREAT), "wb") as file:
-        file.write(struct.pack("q", seconds * 10**9))
-    return mock.patch.dict(os.environ, LD_PRELOAD=str(Path(BIN).parent / "lib/libwall_clock.so"), SYNOD_WALL_CLOCK=str(path))
 
 
 def refusing(refused_method, status, code):

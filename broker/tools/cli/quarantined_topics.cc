@@ -32,19 +32,26 @@ std::vector<client::Operation> CreateIfMissing(std::initializer_list<std::string
   return operations;
 }
 
-// Without a leader: the controller elects one of the in-sync replicas, by its log directory id.
-std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_t epoch_floor) {
+// The brokers with the most recent log, and where that ends.
+std::map<broker::BrokerId, int64_t> MostRecentEnds(const std::vector<QuarantinedReplica>& replicas) {
   std::map<broker::BrokerId, cluster::ReplicaReport> reports;
   cluster::ReportedLogs logs;
-  int32_t last_epoch = -1;
   for (const QuarantinedReplica& replica : replicas) {
     cluster::ReplicaReport& log = reports[broker::BrokerId(replica.broker)];
     log.last_epoch = broker::LeaderEpoch(replica.last_epoch);
     log.end_offset = replica.end_offset;
     logs[broker::BrokerId(replica.broker)] = &log;
-    last_epoch = std::max(last_epoch, replica.last_epoch);
   }
-  logs = cluster::MostRecent(logs);
+  std::map<broker::BrokerId, int64_t> ends;
+  for (const auto& [id, log] : cluster::MostRecent(logs)) ends[id] = log->end_offset;
+  return ends;
+}
+
+// Without a leader: the controller elects one of the in-sync replicas, by its log directory id.
+std::string AdoptedState(const std::vector<QuarantinedReplica>& replicas, int32_t epoch_floor) {
+  const std::map<broker::BrokerId, int64_t> logs = MostRecentEnds(replicas);
+  int32_t last_epoch = -1;
+  for (const QuarantinedReplica& replica : replicas) last_epoch = std::max(last_epoch, replica.last_epoch);
   cluster::PartitionState state;
   state.leader_epoch = broker::LeaderEpoch(std::max(static_cast<int32_t>(last_epoch + kAdoptionEpochGap), epoch_floor));
   // Any other broker keeps its log in quarantine (K12).
@@ -87,11 +94,9 @@ int64_t QuarantinedTopic::MissingPartitions() const {
 }
 
 int64_t QuarantinedTopic::EndOffset(int32_t partition) const {
-  std::pair<int32_t, int64_t> newest(-1, 0);
-  if (const auto replicas = partitions.find(partition); replicas != partitions.end()) {
-    for (const QuarantinedReplica& replica : replicas->second) newest = std::max(newest, Recency(replica));
-  }
-  return newest.second;
+  const auto replicas = partitions.find(partition);
+  if (replicas == partitions.end() || replicas->second.empty()) return 0;
+  return std::max<int64_t>(MostRecentEnds(replicas->second).begin()->second, 0);
 }
 
 std::string QuarantinedTopic::UnreadableReplica() const {

@@ -26,9 +26,11 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
   EXPECT_FALSE(know(2, {}));
   EXPECT_FALSE(cluster.ensemble.Get("/synod/features").has_value());
   EXPECT_TRUE(know(2, cluster::SupportedFeatures()));
-  EXPECT_EQ(cluster.ensemble.Get("/synod/features")->data,
-            R"({"version":1,"enabled":["acl.ranges","consumer.groups","eligible.replicas","link.changes","log.dirs",)"
-            R"("purged.offset","share.groups","topic.links","topic.undelete","transactions","undelete.groups"]})");
+  EXPECT_EQ(
+      cluster.ensemble.Get("/synod/features")->data,
+      R"({"version":1,"enabled":["acl.ranges","agreed.start","consumer.groups","eligible.replicas","link.changes",)"
+      R"("log.dirs",)"
+      R"("purged.offset","share.groups","topic.links","topic.undelete","transactions","undelete.groups"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }
 

@@ -35,6 +35,7 @@ class ClusterClockTest : public ::testing::Test, public Clock {
 
   void Read(ClusterClock::Done done) {
     std::vector<CoordinatorTime> times;
+    times.reserve(errors_.size());
     for (const int64_t error : errors_) times.push_back({absl::StrCat("c", times.size()), TimeOffBy(error)});
     loop_.PostAfter(answer_delay_, [done = std::move(done), times]() mutable { done(times); });
   }

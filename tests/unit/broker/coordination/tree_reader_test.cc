@@ -41,6 +41,8 @@ std::string ExamplePathOf(cluster::ImagePath::Kind kind) {
       return cluster::DeleteTopicPath("t");
     case kPreferredElection:
       return std::string(cluster::kPreferredElectionPath);
+    case kDiskCounter:
+      return cluster::DiskCounterPath(broker, "directory");
     case kGroupSlot:
       return cluster::GroupSlotPath(0);
     case kEpochFloor:
