@@ -102,6 +102,10 @@ class RestorePlanner {
     } else if (named_.empty() || o_.to_time_ms.has_value() ||
                !std::ranges::all_of(named_, [this](auto& name) { return IsBegun(NameOf(name)); })) {
       SYNOD_ASSIGN_OR_RETURN(points_, o_.Points(store_));
+      // A running backup may have added points since the first listing.
+      for (const PointName& point : points_) {
+        if (!IsStored(point)) stored_.insert(std::ranges::upper_bound(stored_, point), point);
+      }
     }
     if (!points_.empty()) {
       SYNOD_ASSIGN_OR_RETURN(point_, ReadLastPoint(store_, points_));
