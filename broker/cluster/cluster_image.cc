@@ -314,8 +314,7 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kRecoveryReport:
     case Kind::kRecoveryStatus:
-      TakeRecovery(change, path, delta);
-      break;
+      return TakeRecovery(change, path, delta);
     case Kind::kKnownBroker:
       SetOrErase(&known_brokers, BrokerId(path.number), ValueOf(change, DecodeKnownBroker(change.data.value_or(""))));
       delta->features = true;
@@ -328,22 +327,18 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       delta->features = true;
       break;
     case Kind::kTombstone:
-      TakeTombstone(change, path.name, delta);
-      break;
+      return TakeTombstone(change, path.name, delta);
     case Kind::kQuarantineReport:
-      TakeReport(change, path, delta);
-      break;
+      return TakeReport(change, path, delta);
     case Kind::kBroker:
-      TakeBroker(change, BrokerId(path.number), delta);
-      break;
+      return TakeBroker(change, BrokerId(path.number), delta);
     case Kind::kTopic:
       TakeTopic(change, path.name, delta);
       if (std::exchange(topic_czxids[path.name], change.czxid) != change.czxid) TouchTopic(path.name, delta);
       if (!change.data.has_value()) topic_czxids.erase(path.name);
       break;
     case Kind::kPartitionState:
-      TakeState(change, {path.name, path.number}, delta);
-      break;
+      return TakeState(change, {path.name, path.number}, delta);
     case Kind::kTopicConfig:
       if (TakeConfig(change, path.name, &topic_configs)) delta->topic_configs.insert(path.name);
       break;
@@ -357,22 +352,18 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
       break;
     case Kind::kController:
     case Kind::kControllerEpoch:
-      TakeController(change, path.kind, delta);
-      break;
+      return TakeController(change, path.kind, delta);
     case Kind::kDeleteTopic:
-      TakeDeletion(change, path.name, delta);
-      break;
+      return TakeDeletion(change, path.name, delta);
     case Kind::kPreferredElection:
       elections = ValueOf(change, DecodeElections(change.data.value_or(""), change.version)).value_or(Elections{});
       elections.version = VersionOf(change);
       delta->admin = true;
       break;
     case Kind::kGroupSlot:
-      TakeSlot(change, path.number, delta);
-      break;
+      return TakeSlot(change, path.number, delta);
     case Kind::kEpochFloor:
-      TakeEpochFloor(change);
-      break;
+      return TakeEpochFloor(change);
   }
 }
 

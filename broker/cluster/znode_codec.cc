@@ -3,10 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/compact_state.h"
-#include "broker/cluster/disk_report.h"
 #include "broker/cluster/znode_json.h"
 #include "coordinator/base/status_macros.h"
 
@@ -15,41 +13,6 @@ namespace {
 
 // What a state reserves for its last members: enough for any two offsets, or for two of 13 digits and a handover.
 constexpr size_t kStartBytes = 88;
-
-// "PLAINTEXT://host:9092", "PLAINTEXT://[::1]:9092".
-bool ParseEndpoint(const std::string& text, Endpoint* out) {
-  const size_t scheme = text.find("://");
-  const size_t colon = text.rfind(':');
-  if (scheme == std::string::npos || colon <= scheme + 2) return false;
-  int64_t port = 0;
-  if (!ParseDecimal(std::string_view(text).substr(colon + 1), &port) || port < 1 || port > 65535) return false;
-  out->listener = text.substr(0, scheme);
-  out->host = text.substr(scheme + 3, colon - scheme - 3);
-  if (out->host.size() > 2 && out->host.front() == '[' && out->host.back() == ']') {
-    out->host = out->host.substr(1, out->host.size() - 2);
-  }
-  out->port = static_cast<uint16_t>(port);
-  return !out->listener.empty();
-}
-
-// `named_by_protocol`: the name of a listener that the map lacks is its protocol, instead of PLAINTEXT.
-absl::Status ReadLocation(const Parsed& json, bool named_by_protocol, BrokerInfo* broker) {
-  const Parsed* endpoints = Member(json, "endpoints");
-  if (endpoints == nullptr || !endpoints->is_array() || endpoints->empty())
-    return Wrong("\"endpoints\" is missing or empty");
-  for (const Parsed& item : *endpoints) {
-    const std::string* text = item.get_ptr<const std::string*>();
-    Endpoint endpoint;
-    if (text == nullptr || !ParseEndpoint(*text, &endpoint)) return Wrong("an endpoint is not LISTENER://host:port");
-    if (named_by_protocol) endpoint.protocol = endpoint.listener;
-    const Parsed* protocols = Member(json, "listener_security_protocol_map");
-    const Parsed* protocol = protocols == nullptr ? nullptr : Member(*protocols, endpoint.listener.c_str());
-    if (protocol != nullptr && protocol->is_string()) endpoint.protocol = protocol->get<std::string>();
-    broker->endpoints.push_back(std::move(endpoint));
-  }
-  if (Member(json, "rack") != nullptr) SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker->rack));
-  return absl::OkStatus();
-}
 
 // {"0":[1,2]}: the brokers of each partition that has some; `member` is adding_replicas or removing_replicas.
 absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<BrokerId> PartitionInfo::*field,
@@ -143,24 +106,6 @@ absl::Status ReadEligibleReplicas(const Parsed& json, PartitionState* state) {
   return ReadNumber(json, "eligible_offset", &state->eligible_offset);
 }
 
-// A broker works without it, so invalid members are ignored.
-ExpiryReport ReadExpiryReport(const Parsed& json) {
-  constexpr int64_t kMaxMinutes = int64_t{1} << 44;
-  ExpiryReport report;
-  if (const Parsed* const defaults = Member(json, "expiry_defaults"); defaults != nullptr && defaults->is_object()) {
-    for (const auto& item : defaults->items()) {
-      if (item.value().is_string()) report.defaults[item.key()] = item.value().get<std::string>();
-    }
-  }
-  if (const Parsed* const clocks = Member(json, "wrong_clocks"); clocks != nullptr && clocks->is_object()) {
-    for (const auto& item : clocks->items()) {
-      if (int64_t minutes = 0; ToInteger(item.value(), &minutes))
-        report.clocks[item.key()] = std::clamp(minutes, -kMaxMinutes, kMaxMinutes);
-    }
-  }
-  return report;
-}
-
 // A log can be adopted without it, so an invalid one is ignored.
 StoredStart ReadStoredStart(const Parsed& json) {
   int32_t epoch = 0;
@@ -197,65 +142,6 @@ absl::StatusOr<std::string> DecodeClusterId(std::string_view data) {
   std::string id;
   SYNOD_RETURN_IF_ERROR(ReadText(json, "id", &id));
   return id;
-}
-
-std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
-  Json endpoints = Json::array();
-  Json protocols = Json::object();
-  for (const Endpoint& endpoint : broker.endpoints) {
-    endpoints.push_back(absl::StrCat(endpoint.listener, "://", AddressOf(endpoint)));
-    protocols[endpoint.listener] = endpoint.protocol;
-  }
-  // As in Kafka, `host` and `port` are for old tools, which speak only PLAINTEXT.
-  const auto plain = std::find_if(broker.endpoints.begin(), broker.endpoints.end(),
-                                  [](const Endpoint& endpoint) { return endpoint.protocol == "PLAINTEXT"; });
-  const bool has_plain = plain != broker.endpoints.end();
-  Json json = {{"version", 5},
-               {"host", has_plain ? Json(plain->host) : Json(nullptr)},
-               {"port", has_plain ? int{plain->port} : -1},
-               {"endpoints", std::move(endpoints)},
-               {"listener_security_protocol_map", std::move(protocols)},
-               {"rack", broker.rack.empty() ? Json(nullptr) : Json(broker.rack)},
-               {"jmx_port", -1},
-               {"timestamp", absl::StrCat(timestamp_ms)},
-               {"features", Json::object()},
-               {"log_dir_id", broker.registration.log_dir_id}};
-  if (!broker.ensemble_identity.empty()) json["ensemble_identity"] = broker.ensemble_identity;
-  if (!broker.features.empty()) json["supported_features"] = broker.features;
-  if (broker.leaving) json["leaving"] = true;
-  if (broker.disks != DiskReport()) json["disks"] = EncodeDiskReport(broker.disks);
-  if (!broker.expiry.defaults.empty()) json["expiry_defaults"] = broker.expiry.defaults;
-  if (!broker.expiry.clocks.empty()) json["wrong_clocks"] = broker.expiry.clocks;
-  return Text(json);
-}
-
-absl::StatusOr<BrokerInfo> DecodeBroker(std::string_view data, BrokerId id, int64_t czxid) {
-  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  BrokerInfo broker;
-  broker.id = id;
-  broker.registration.czxid = czxid;
-  SYNOD_RETURN_IF_ERROR(ReadText(json, "log_dir_id", &broker.registration.log_dir_id));
-  SYNOD_RETURN_IF_ERROR(ReadLocation(json, /*named_by_protocol=*/false, &broker));
-  if (const Parsed* identity = Member(json, "ensemble_identity"); identity != nullptr && identity->is_string())
-    broker.ensemble_identity = identity->get<std::string>();
-  broker.features = ReadNames(json, "supported_features");
-  const Parsed* leaving = Member(json, "leaving");
-  broker.leaving = leaving != nullptr && *leaving == true;
-  if (const Parsed* disks = Member(json, "disks")) broker.disks = DecodeDiskReport(*disks);
-  broker.expiry = ReadExpiryReport(json);
-  return broker;
-}
-
-absl::StatusOr<BrokerInfo> DecodeBrokerLocation(std::string_view data) {
-  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  BrokerInfo broker;
-  SYNOD_RETURN_IF_ERROR(ReadLocation(json, /*named_by_protocol=*/true, &broker));
-  return broker;
-}
-
-std::string AddressOf(const Endpoint& endpoint) {
-  const bool colons = absl::StrContains(endpoint.host, ':');
-  return absl::StrCat(colons ? "[" : "", endpoint.host, colons ? "]" : "", ":", endpoint.port);
 }
 
 std::string EncodeTopic(const TopicInfo& topic) {

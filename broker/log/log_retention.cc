@@ -14,6 +14,17 @@ constexpr uint64_t kUntimedSearchBytes = 16 << 20;
 
 }  // namespace
 
+bool WasPastRetention(const std::vector<Segment>& segments, size_t i, const TopicSettings& settings, int64_t now_ms) {
+  if (!settings.delete_old) return false;
+  int64_t later_bytes = 0;
+  for (size_t later = i + 1; later < segments.size(); ++later)
+    later_bytes += static_cast<int64_t>(segments[later].bytes);
+  const int64_t newest_ms = segments[i].largest_timestamp >= 0 ? segments[i].largest_timestamp : INT64_MAX;
+  const int64_t age_ms = now_ms - std::min(newest_ms, segments[i + 1].created_ms);
+  return (settings.retention_bytes >= 0 && later_bytes >= settings.retention_bytes) ||
+         (settings.retention_ms >= 0 && age_ms > settings.retention_ms);
+}
+
 Expiry LogRetention::FindExpired(int64_t stable_offset, int64_t now_ms) {
   Expiry expiry;
   if (segments_.empty()) return expiry;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/log/log_truncator.h"
@@ -41,5 +42,8 @@ class LogRetention {
   SegmentList& segments_;
   LogTruncator& truncator_;
 };
+
+// The same judgement for segments[i], whose file is gone, by what a checkpoint says. REQUIRES: it is not the last.
+bool WasPastRetention(const std::vector<Segment>& segments, size_t i, const TopicSettings& settings, int64_t now_ms);
 
 }  // namespace synod::broker::log

@@ -4,12 +4,13 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/strip.h"
 #include "broker/log/aborted_files.h"
 #include "broker/log/batch_scanner.h"
+#include "broker/log/file_names.h"
+#include "broker/log/log_retention.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/log/tail_check.h"
@@ -20,24 +21,6 @@
 
 namespace synod::broker::log {
 namespace {
-
-constexpr size_t kOffsetDigits = 20;
-
-std::optional<int64_t> ParseOffset(absl::string_view text) {
-  int64_t offset = 0;
-  if (text.size() != kOffsetDigits || !absl::SimpleAtoi(text, &offset) || offset < 0) return std::nullopt;
-  return offset;
-}
-
-bool EndsWith(const std::string& name, std::string_view suffix) {
-  return name.size() > suffix.size() && name.compare(name.size() - suffix.size(), suffix.size(), suffix) == 0;
-}
-
-// Of a segment's log or index.
-std::optional<int64_t> BaseOf(const std::string& name) {
-  if (!EndsWith(name, ".log") && !EndsWith(name, ".index")) return std::nullopt;
-  return ParseOffset(absl::string_view(name).substr(0, name.find('.')));
-}
 
 // One start of one partition, step by step.
 class Recovery {
@@ -59,6 +42,7 @@ class Recovery {
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
     const std::vector<Damage> known_damage = out_.state.damage;
     SYNOD_RETURN_IF_ERROR(SortNames());
+    SYNOD_ASSIGN_OR_RETURN(out_.start_mark, LoadStartMark(file_system_, path_, names_));
     AbortedIndex* const aborted = out_.state.transactions.mutable_aborted();
     SYNOD_ASSIGN_OR_RETURN(const bool indexed, LoadAbortedBlocks(file_system_, path_, names_, aborted));
     if (!indexed) {
@@ -100,27 +84,9 @@ class Recovery {
     return absl::OkStatus();
   }
 
-  // Of a directory entry FROM-TO.swap.
-  struct Swap {
-    std::string name;
-    int64_t from = 0;
-    int64_t to = 0;
-  };
-
-  std::vector<Swap> FindSwaps() const {
-    std::vector<Swap> swaps;
-    for (const std::string& name : names_) {
-      if (!EndsWith(name, kSwapSuffix) || name.size() <= kOffsetDigits) continue;
-      const std::optional<int64_t> from = ParseOffset(absl::string_view(name).substr(0, kOffsetDigits));
-      const std::optional<int64_t> to = ParseOffset(absl::string_view(name).substr(kOffsetDigits + 1, kOffsetDigits));
-      if (from && to) swaps.push_back({name, *from, *to});
-    }
-    return swaps;
-  }
-
   // FROM-TO.swap is complete, and takes the place of the segments from FROM to before TO. Each step can be repeated.
   absl::Status FinishSwaps() {
-    const std::vector<Swap> swaps = FindSwaps();
+    const std::vector<Swap> swaps = FindSwaps(names_);
     if (swaps.empty()) return absl::OkStatus();
     out_.state.gaps = true;
     for (const Swap& swap : swaps) SYNOD_RETURN_IF_ERROR(TakeSwapped(swap));
@@ -171,21 +137,12 @@ class Recovery {
   absl::Status SortNames() {
     for (const std::string& name : names_) {
       if (name == kNewCheckpointName && confirmed_end_ > out_.checkpoint_offset) continue;  // for the next start too
-      if (EndsWith(name, kDeletedSuffix) || EndsWith(name, kCleanedSuffix) || EndsWith(name, ".new")) {
+      if (name.ends_with(kDeletedSuffix) || name.ends_with(kCleanedSuffix) || name.ends_with(".new")) {
         SYNOD_RETURN_IF_ERROR(file_system_->Remove(PathOf(name)));
       }
-      if (std::optional<int64_t> base = EndsWith(name, ".log") ? BaseOf(name) : std::nullopt) bases_.push_back(*base);
-      if (const std::optional<StartMark> mark = StartMark::FromName(name)) SYNOD_RETURN_IF_ERROR(TakeStartMark(*mark));
+      if (std::optional<int64_t> base = name.ends_with(".log") ? BaseOf(name) : std::nullopt) bases_.push_back(*base);
     }
     return absl::OkStatus();
-  }
-
-  // There are several only if somebody copied one directory over another.
-  absl::Status TakeStartMark(StartMark mark) {
-    StartMark& kept = out_.start_mark;
-    if (kept.agreed.IsOlderThan(mark.agreed) || (kept.agreed == mark.agreed && kept.erased < mark.erased))
-      std::swap(kept, mark);
-    return mark == StartMark() ? absl::OkStatus() : file_system_->Remove(PathOf(mark.Name()));
   }
 
   bool SegmentsAreAsKnown() const {
@@ -244,23 +201,13 @@ class Recovery {
     return absl::OkStatus();
   }
 
-  // Whether known_[i] was deleted on purpose after the checkpoint. Earlier releases leave no mark, and nor does a disk
-  // that has no room for a name, so the topic's retention counts too.
-  bool WasErased(size_t i) const {
-    if (known_[i + 1].base_offset <= std::max(out_.start_mark.erased, out_.state.start_offset)) return true;
-    if (!settings_.delete_old) return false;
-    int64_t later_bytes = 0;
-    for (size_t later = i + 1; later < known_.size(); ++later) later_bytes += static_cast<int64_t>(known_[later].bytes);
-    const int64_t written_ms = known_[i].largest_timestamp >= 0 ? known_[i].largest_timestamp : INT64_MAX;
-    return (settings_.retention_bytes >= 0 && later_bytes >= settings_.retention_bytes) ||
-           (settings_.retention_ms >= 0 &&
-            now_ms_ - std::min(written_ms, known_[i + 1].created_ms) > settings_.retention_ms);
-  }
-
   absl::Status TakeMissing(size_t i) {
     LogState& state = out_.state;
     const int64_t end = known_[i + 1].base_offset;
-    if (state.segments.empty() && WasErased(i)) {
+    // Earlier releases leave no mark, and nor does a disk that has no room for a name, so retention counts too.
+    const bool erased =
+        end <= std::max(out_.start_mark.erased, state.start_offset) || WasPastRetention(known_, i, settings_, now_ms_);
+    if (state.segments.empty() && erased) {
       state.start_offset = std::max(state.start_offset, end);
       return absl::OkStatus();
     }

@@ -1,5 +1,6 @@
 #include "broker/log/start_mark.h"
 
+#include <utility>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -29,6 +30,18 @@ std::optional<StartMark> StartMark::FromName(std::string_view name) {
   mark.agreed.epoch = LeaderEpoch(epoch);
   const bool in_range = epoch >= -1 && 0 <= start.deleted && start.deleted <= start.offset && mark.erased >= 0;
   return in_range && mark.Name() == name ? std::optional(mark) : std::nullopt;
+}
+
+absl::StatusOr<StartMark> LoadStartMark(storage::FileSystem* files, const std::string& path,
+                                        const std::vector<std::string>& names) {
+  StartMark latest;
+  for (const std::string& name : names) {
+    StartMark other = StartMark::FromName(name).value_or(StartMark());
+    if (latest.agreed.IsOlderThan(other.agreed) || (latest.agreed == other.agreed && latest.erased < other.erased))
+      std::swap(latest, other);
+    if (other != StartMark()) SYNOD_RETURN_IF_ERROR(files->Remove(absl::StrCat(path, "/", other.Name())));
+  }
+  return latest;
 }
 
 absl::Status StartMarkFile::Store(const StartMark& mark) {

@@ -8,9 +8,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "broker/model/agreed_start.h"
+#include "coordinator/runtime/files/file.h"
 
 namespace synod::broker::log {
 
@@ -25,6 +28,10 @@ struct StartMark {
   static std::optional<StartMark> FromName(std::string_view name);
   bool operator==(const StartMark&) const = default;
 };
+
+// The latest mark among the `names` of the directory `path`. It removes any others, which a copy may have brought.
+absl::StatusOr<StartMark> LoadStartMark(storage::FileSystem* files, const std::string& path,
+                                        const std::vector<std::string>& names);
 
 // Loop thread only. The default mark has no file.
 class StartMarkFile {

@@ -6,6 +6,7 @@
 
 #include "broker/server/admin_pages.h"
 #include "broker/server/metrics.h"
+#include "coordinator/base/log.h"
 #include "coordinator/runtime/http/log_level_route.h"
 #include "coordinator/runtime/http/prometheus_text.h"
 #include "coordinator/runtime/http/tls_metrics.h"
@@ -79,6 +80,17 @@ void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& 
     figures->listeners.push_back({listener.name, listener.protocol, listeners.open_connections(listener.name)});
   for (const auto& [key, count] : listeners.logins())
     figures->logins.push_back({std::get<0>(key), std::get<1>(key), std::get<2>(key), count});
+}
+
+std::unique_ptr<http::Server> StartAdmin(const BrokerConfig& config, std::shared_ptr<tls::Context> tls, Executor* loop,
+                                         FiguresSource figures) {
+  auto started =
+      http::Server::Start({.address = config.admin_address, .port = config.admin_port, .tls = std::move(tls)}, loop,
+                          AdminRoutes(std::move(figures), config.admin_users));
+  if (started.ok()) return *std::move(started);
+  SLOG_WARN("running without the admin listener: {}; set synod.admin.port to a free port",
+            std::string(started.status().message()));
+  return nullptr;
 }
 
 }  // namespace synod::broker::server

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,5 +39,9 @@ void AddListenerFigures(const BrokerConfig& config, const frontdoor::Listeners& 
 // `administrators`: the subjects of the certificates that may change something (A13). nullopt: the broker uses no
 // security, so callers on its own machine may.
 http::Routes AdminRoutes(FiguresSource figures, const std::optional<std::vector<std::string>>& administrators = {});
+
+// Null, with a warning, if the listener cannot be opened: a broker runs without it.
+std::unique_ptr<http::Server> StartAdmin(const BrokerConfig& config, std::shared_ptr<tls::Context> tls, Executor* loop,
+                                         FiguresSource figures);
 
 }  // namespace synod::broker::server

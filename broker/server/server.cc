@@ -10,8 +10,6 @@
 #include "absl/strings/str_join.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/guarded_store.h"
-#include "broker/cluster/topic_config.h"
-#include "broker/coordination/cluster_clock.h"
 #include "broker/coordination/cluster_identity.h"
 #include "broker/coordination/ensemble.h"
 #include "broker/coordination/image_watcher.h"
@@ -26,6 +24,7 @@
 #include "broker/server/audit_log.h"
 #include "broker/server/dynamic_settings.h"
 #include "broker/server/ensemble_security.h"
+#include "broker/server/expiry_reporter.h"
 #include "broker/server/link_network.h"
 #include "broker/server/listener_security.h"
 #include "broker/server/volumes.h"
@@ -99,9 +98,6 @@ struct Server::Impl {
   void SessionHolds();
   void OnImage(const cluster::ImageDelta& delta);
   void OnRegistered(const Registration& registration);
-  void ReadClocks(coordination::ClusterClock::Done done);
-  cluster::ExpiryReport ExpiryReport() const;
-  void PublishExpiry();
   void CheckAdvertised();
   void KeepAuditOnWorkingDisk();
   node::Figures Figures() const;
@@ -118,8 +114,6 @@ struct Server::Impl {
   TaskScope scope;
   SystemClock clock;
   process::Loop loop;
-  coordination::ClusterClock cluster_clock{
-      {&clock, &loop, [this](auto done) { ReadClocks(std::move(done)); }, [this] { PublishExpiry(); }}};
   StallTracker sync_stalls = process::NewSyncTracker(&clock);
   Volumes volumes;
   process::WorkerThread worker;
@@ -132,6 +126,9 @@ struct Server::Impl {
   EnsembleAccess ensemble_access;
   std::unique_ptr<AuditLog> audit;  // null while auditing is off
   cluster::ClusterImage image;
+  ExpiryReporter expiry{{&clock, &loop, &worker, &ensemble_access.options, &options, &image, [this] {
+                           if (registrar != nullptr) registrar->SetExpiry(expiry.Report());
+                         }}};
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<replication::RollbackGuard> rollback_guard;
   std::unique_ptr<cluster::GuardedStore> guarded_store;
@@ -193,14 +190,7 @@ void Server::Impl::OpenAdmin() {
   source.complete = [this](std::function<void(node::Figures)> done) {
     node == nullptr ? done(Figures()) : node->AskEndOffsets(Figures(), std::move(done));
   };
-  auto started = http::Server::Start({.address = config.admin_address, .port = config.admin_port, .tls = admin_tls},
-                                     &loop, AdminRoutes(std::move(source), config.admin_users));
-  if (started.ok()) {
-    admin = *std::move(started);
-  } else {
-    SLOG_WARN("running without the admin listener: {}; set synod.admin.port to a free port",
-              std::string(started.status().message()));
-  }
+  admin = StartAdmin(config, admin_tls, &loop, std::move(source));
 }
 
 template <typename Ready>
@@ -242,8 +232,8 @@ absl::Status Server::Impl::FindCluster() {
                            coordination::FindClusterId(ensemble.get(), volumes.directories()->identity().cluster_id,
                                                        FreshId(), std::move(done));
                          }));
-  cluster_clock.Start();
-  if (!Await(config.ensemble_within, [&] { return cluster_clock.has_voted(); })) return NoEnsemble("did not respond");
+  expiry.clock()->Start();
+  if (!Await(config.ensemble_within, [&] { return expiry.clock()->has_voted(); })) return NoEnsemble("did not respond");
   if (config.ensemble_set_acl) {
     SYNOD_ASSIGN_OR_RETURN(const auto warnings,
                            coordination::ClaimZnodes(ensemble_access.options, options.id, ensemble_access.identity,
@@ -271,7 +261,7 @@ void Server::Impl::BuildNode() {
                                                  Threads(config.replica_fetchers));
   node::Node::Parts parts;
   parts.options = &options;
-  parts.clock = &cluster_clock;
+  parts.clock = expiry.clock();
   parts.loop = &loop;
   parts.disk_reads = &disk_reads;
   while (validation.size() < std::max<size_t>(Threads(config.io_threads), 1))
@@ -342,7 +332,7 @@ absl::Status Server::Impl::Register() {
   how.broker.id = options.id;
   how.broker.registration.log_dir_id = volumes.directories()->identity().storage_id;
   how.broker.disks = node->disk_report();
-  how.broker.expiry = ExpiryReport();
+  how.broker.expiry = expiry.Report();
   how.broker.endpoints = endpoints;
   how.broker.rack = options.rack;
   how.broker.ensemble_identity = ensemble_access.identity;
@@ -390,29 +380,12 @@ void Server::Impl::OnRegistered(const Registration& registration) {
 
 void Server::Impl::OnImage(const cluster::ImageDelta& delta) {
   rollback_guard->OnImage(delta);
-  if (!delta.brokers.empty()) cluster_clock.OnBrokers(image, options.id);
+  expiry.OnImage(delta);
   settings->OnImage(delta);
   node->OnImage(delta);
   if (registrar == nullptr) return;
-  if (delta.broker_configs) PublishExpiry();
   registrar->OnImage(image);
   if (image.broker(options.id) != nullptr && !std::exchange(advertised_checked, true)) CheckAdvertised();
-}
-
-void Server::Impl::ReadClocks(coordination::ClusterClock::Done done) {
-  worker.Post([this, done = std::move(done)]() mutable {
-    loop.Post([times = coordination::ReadCoordinatorClocks(ensemble_access.options), done = std::move(done)]() mutable {
-      done(std::move(times));
-    });
-  });
-}
-
-cluster::ExpiryReport Server::Impl::ExpiryReport() const {
-  return {cluster::TopicConfig(&options, &image).ExpiryDefaults(), cluster_clock.report()};
-}
-
-void Server::Impl::PublishExpiry() {
-  if (registrar != nullptr) registrar->SetExpiry(ExpiryReport());
 }
 
 void Server::Impl::CheckAdvertised() {
