@@ -17,6 +17,7 @@ bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in
   // An image that is behind this replica may show the start from before a rewind.
   if (!state.start.has_value() || state.leader_epoch < log().stored_start().epoch) return true;
   agreed_ = {state.leader_epoch, *state.start};
+  in_sync_ = Contains(state.isr, partition_.directory()->broker());
   if (!pending()) return true;
   const bool at_once = state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
                        agreed_.start.deleted > log().stored_start().start.deleted ||
@@ -24,7 +25,7 @@ bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in
   return !at_once || Apply();
 }
 
-bool ReplicaStart::pending() const {
+bool ReplicaStart::IsBehind() const {
   return agreed_.epoch != kNoEpoch && (offset() > log().start_offset() || agreed_.start != log().stored_start().start);
 }
 
@@ -182,6 +183,10 @@ Partition::Taken ReplicaStart::TakeLeaderStart(int64_t leader_start) {
     if (!RaiseTo(start)) return Taken::kRefused;
     // Deleting segments may have stored the start already.
     return log().synced_start_offset() == start ? Taken::kMoved : Taken::kNothing;
+  }
+  if (IsBehind() && !IsLeadersLog() && offset() <= log().end_offset()) {
+    if (!Apply()) return Taken::kRefused;
+    return log().synced_start_offset() == offset() ? Taken::kMoved : Taken::kNothing;
   }
   // Recovery finds missing segments, unless the checkpoint is gone too or an earlier release has accepted the loss.
   // With retention, the replica may have erased these records on a full disk, and the agreed start will pass them.

@@ -26,7 +26,7 @@ class ReplicaStart {
   // The agreed start, or 0.
   int64_t offset() const { return agreed_.start.offset; }
   // Retain would apply an agreed start.
-  bool pending() const;
+  bool pending() const { return IsBehind() && IsLeadersLog(); }
 
   // Erases below the agreed start. A leader also asks to raise that past what retention allows.
   void Retain();
@@ -49,6 +49,10 @@ class ReplicaStart {
 
  private:
   log::PartitionLog& log() const { return *partition_.log(); }
+  // The log is the leader's as far as the agreed start. Otherwise it may have records that must be set aside first
+  // (B28).
+  bool IsLeadersLog() const { return in_sync_ || partition_.agreed_in_ == agreed_.epoch; }
+  bool IsBehind() const;
   bool Apply();
   // Moves this log's start, and tells whoever cares. False: it failed.
   bool RaiseTo(int64_t offset);
@@ -59,6 +63,7 @@ class ReplicaStart {
   Partition& partition_;
   StoredStart agreed_;  // by the last state that had one
   bool in_force_ = false;
+  bool in_sync_ = false;  // by that state
 };
 
 }  // namespace synod::broker::replication
