@@ -72,6 +72,8 @@ def test_at_the_memory_limit_crashed_replicas_recover_and_a_loss_is_reported(sit
     eventually(lambda: "all replicas in sync" in site.synod("topic", "describe", "safe", code=None).stdout,
                "the partition has a leader", DEADLINE_SECONDS)
     eventually(lambda: "sole-0" in site.synod("loss", "list", code=None).stdout, "the loss is listed", DEADLINE_SECONDS)
+    site.synod("topic", "delete-records", "safe", "--before", 1, "--execute")  # B39
+    assert site.synod("consume", "safe", "--until-end").stdout.split() == ["two"]
     assert "memory" in site.synod("create", "/more", code=None).stderr
 
 

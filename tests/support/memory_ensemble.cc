@@ -92,7 +92,7 @@ bool MemoryEnsemble::LacksRoomFor(const std::vector<Write>& writes) const {
     before += value->data.size();
     after += write.data.size();
   }
-  return after >= before;
+  return after > before || (after == before && !full_of_memory);
 }
 
 void MemoryEnsemble::Restore(MemoryTree tree) {

@@ -79,6 +79,7 @@ class MemoryEnsemble {
 
   // Unless empty, the ensemble is full (L11) for those commits of clients that write below this path.
   std::string full_below;
+  bool full_of_memory = false;  // instead of disk space: it also takes a write of the same size
 
  private:
   friend class Client;

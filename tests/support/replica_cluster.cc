@@ -235,6 +235,7 @@ void ReplicaCluster::Elect(const TopicPartition& name, const cluster::PartitionI
       next.registrations[id] = truth_.broker(id)->registration;
     }
     if (next.isr.empty()) return;
+    if (cluster::IsInForce(truth_, cluster::kAgreedStartFeature)) next.start = AgreedStart();
     next.leader = next.isr.front();
     next.leader_epoch = LeaderEpoch(std::max(truth_.epoch_floor().value(), 0));
     return write(next);

@@ -46,13 +46,14 @@ void LossChecker::SeeState(const TopicPartition& partition) {
   }
 }
 
-bool LossChecker::MayHaveLost(const std::string& kind, const TopicPartition& partition) {
+bool LossChecker::MayHaveLost(const cluster::Loss& loss, const TopicPartition& partition) {
+  const std::string& kind = loss.kind;
   if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
   if (kind == cluster::kLeftOutLoss) return restores_;
   if (kind == cluster::kShortLogLoss && restores_ && deleted_.contains(partition.topic)) return true;
   SeeState(partition);
   return exposed_.contains(partition) ||
-         (kind == cluster::kTruncatedLoss && (restores_ || superseded_.contains(partition)));
+         (kind == cluster::kTruncatedLoss && (restores_ || (loss.possible && superseded_.contains(partition))));
 }
 
 void LossChecker::SeeLoss(const cluster::Loss& loss) {
@@ -61,7 +62,7 @@ void LossChecker::SeeLoss(const cluster::Loss& loss) {
                                         cluster::DescribeRanges(loss), ": ", loss.reason);
   parts_.loop->Say("a loss is reported: " + text);
   ++(*parts_.counts)["losses reported as " + loss.kind];
-  const auto possible = [&](const cluster::LostRange& range) { return MayHaveLost(loss.kind, range.partition); };
+  const auto possible = [&](const cluster::LostRange& range) { return MayHaveLost(loss, range.partition); };
   if (loss.ranges.empty() ? !restores_ : !std::ranges::all_of(loss.ranges, possible))
     parts_.loop->Fail("a loss is reported, but nothing can have been lost (B32): " + text);
 }

@@ -3,7 +3,7 @@
 // - The disks of all replicas that must have every acknowledged record were tampered with.
 // - There was an unclean election, or a tampered replica was elected without an absent one.
 // - Records were set aside after an election that had waited in vain for an absent replica, or that replaced an absent
-//   sole member of the ISR, which may have acknowledged records with acks=1.
+//   sole member of the ISR, which may have acknowledged records with acks=1. Such a loss must be marked as possible.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.
 #pragma once
@@ -34,7 +34,7 @@ class LossChecker {
  private:
   void SeeState(const broker::TopicPartition& partition);
   void SeeLoss(const broker::cluster::Loss& loss);
-  bool MayHaveLost(const std::string& kind, const broker::TopicPartition& partition);
+  bool MayHaveLost(const broker::cluster::Loss& loss, const broker::TopicPartition& partition);
 
   const RunParts parts_;
   const ClusterFacts& facts_;

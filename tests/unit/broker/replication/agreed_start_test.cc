@@ -193,6 +193,7 @@ TEST_F(AgreedStartTest, TheStartRisesInAnEnsembleAtItsMemoryLimit) {
   Create();
   const size_t size = cluster_.ensemble.Get(cluster::PartitionStatePath({"t", 0}))->data.size();
   cluster_.ensemble.full_below = "/brokers";
+  cluster_.ensemble.full_of_memory = true;
   EXPECT_EQ(Delete(11), ErrorCode::kNone);
   EXPECT_EQ(cluster_.ensemble.Get(cluster::PartitionStatePath({"t", 0}))->data.size(), size);
 }

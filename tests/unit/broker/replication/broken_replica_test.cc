@@ -117,7 +117,8 @@ TEST_F(BrokenReplicaTest, ImpossibleOffsetsFromALeaderBreakNothing) {
   answer.log_start_offset = 6;
   answer.high_watermark = 0;
   EXPECT_EQ(follower->Take(answer), Partition::Taken::kAppended);
-  EXPECT_EQ(follower->high_watermark(), 6);
+  EXPECT_EQ(follower->log()->start_offset(), 0);
+  EXPECT_EQ(follower->high_watermark(), 5);
   follower->CheckInvariants();
 }
 

@@ -92,6 +92,28 @@ TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItW
   EXPECT_EQ(leadership.BeginChange(120, At(2))->alone_at, cluster::LogPosition());
 }
 
+TEST_F(LeadershipTest, B26NothingIsCommittedWhileThePositionZeroIsOnItsWay) {
+  assignment_.compares_logs = true;
+  assignment_.leaving = {kN};
+  Leadership leadership = Lead({kLeader, kN}, 0, 0);
+  ASSERT_EQ(Isr(leadership.BeginChange(0, At(1))), Ids{kLeader});
+  leadership.OnSynced(10);
+  Fetch(&leadership, kN, 10, 10);
+  EXPECT_EQ(leadership.high_watermark(), 0);
+}
+
+TEST_F(LeadershipTest, B39ALeaderAloneWaitsForAbsentReplicasBeforeItChoosesTheFirstStart) {
+  assignment_.agrees_start = true;
+  assignment_.registered.erase(kK);
+  Leadership leadership = Lead({kLeader});
+  Fetch(&leadership, kN, 50, 100);
+  EXPECT_FALSE(leadership.WantsToMoveStart(At(100)));
+  assignment_.registered[kK] = Life(104);
+  leadership.SetAssignment(assignment_);
+  Fetch(&leadership, kK, 50, 100);
+  EXPECT_TRUE(leadership.WantsToMoveStart(At(2)));
+}
+
 TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
   assignment_.compares_logs = true;
   Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
