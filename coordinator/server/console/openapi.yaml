@@ -886,11 +886,12 @@ components:
         losses: {type: [array, "null"], items: {$ref: "#/components/schemas/Loss"}, description: "Newest first; null if the list cannot be read"}
     Loss:
       type: object
-      required: [id, kind, acknowledged, time_ms, broker_id, partitions, reason]
+      required: [id, kind, acknowledged, possible, time_ms, broker_id, partitions, reason]
       properties:
         id: {type: string, description: For synod loss acknowledge}
         kind: {type: string}
         acknowledged: {type: boolean}
+        possible: {type: boolean, description: No broker can tell whether a missing record was acknowledged}
         time_ms: {type: [integer, "null"]}
         broker_id: {type: [integer, "null"]}
         partitions: {type: string, description: "The partitions and offsets, as text; empty if it is about none"}

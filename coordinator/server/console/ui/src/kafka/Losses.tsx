@@ -13,7 +13,7 @@ const stateOf = ({ acknowledged }: Schemas["Loss"]): string => (acknowledged ? "
 const COLUMNS: Column<Schemas["Loss"]>[] = [
   { title: "ID", value: ({ id }) => id, cell: ({ id }) => <span class="mono"><Text value={id} /></span> },
   { title: "State", value: stateOf, cell: (row) => <Badge tone={row.acknowledged ? "neutral" : "warning"}>{stateOf(row)}</Badge> },
-  { title: "Kind", value: ({ kind }) => kind },
+  { title: "Kind", value: ({ kind, possible }) => (possible ? `${kind} (possible)` : kind) },
   { title: "Time", optional: true, value: ({ time_ms }) => time_ms, cell: ({ time_ms }) => format.dateTime(time_ms) },
   { title: "Broker", optional: true, value: ({ broker_id }) => broker_id, cell: ({ broker_id }) => (broker_id === null ? "–" : <BrokerLink id={broker_id} />) },
   { title: "Partitions", optional: true, value: ({ partitions }) => partitions },
