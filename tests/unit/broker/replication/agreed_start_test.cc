@@ -133,6 +133,7 @@ TEST_F(AgreedStartTest, AReplicaThatIsAlreadyDamagedDoesNotSetTheFirstValue) {
   Write(1);
   ASSERT_EQ(cluster_.State()->start, std::nullopt);
   Enable();
+  Write(1);
   cluster_.Run(absl::Seconds(6));
   EXPECT_EQ(cluster_.State()->start, (AgreedStart{.offset = 2, .deleted = 2}));
   EXPECT_EQ(Starts(), (std::vector<int64_t>{2, 2, 2}));
