@@ -77,6 +77,10 @@ std::vector<CoordinatorTime> ReadCoordinatorClocks(const EnsembleOptions& option
   std::vector<CoordinatorTime> times;
   for (size_t i = 0; i < replies.size(); ++i) {
     if (replies[i].ok()) times.push_back({servers->addresses[i], replies[i]->time_ms()});
+    if (absl::IsUnauthenticated(replies[i].status()) || absl::IsPermissionDenied(replies[i].status())) {
+      SLOG_WARN_LIMITED("coordinator {} refuses to tell its time, so it cannot outvote a wrong clock: {}",
+                        servers->addresses[i], std::string(replies[i].status().message()));
+    }
   }
   return times;
 }

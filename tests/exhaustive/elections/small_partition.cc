@@ -252,8 +252,9 @@ bool SmallPartition::LandChange() {
 
 bool SmallPartition::Control() {
   std::optional<cluster::PartitionState> next = Decision(&compared_logs_);
-  if (next.has_value()) Write(*std::move(next));
-  return next.has_value();
+  if (!next.has_value()) return false;
+  Write(*std::move(next));
+  return true;
 }
 
 bool SmallPartition::Crash(int set) {
