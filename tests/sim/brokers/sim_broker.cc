@@ -170,6 +170,8 @@ void SimBroker::Build() {
   durability_.OnRestart();
   process.loop->AfterEachTask([this] {
     node()->CheckInvariants();
+    // A failed directory closes its logs in the next task, and they may have synced on the loop itself.
+    if (process_->closes_logs && !left_ && !node()->replicas()->directories().all_open()) RememberHeld();
     const std::string wrong = truncations_.Check(node()->replicas()) +
                               durability_.Check(node()->replicas(), MayFail()) +
                               rejoins_.Check(node()->replicas(), process_->image, log_dir_id_);
