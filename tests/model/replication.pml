@@ -29,6 +29,7 @@
   X(full_disk)              /* a replica drops expired records for itself */ \
   X(restore)                /* the ensemble is restored from a backup, once */ \
   X(restore_with_absent)    /* a replica that is neither in sync nor eligible may miss the recovery */ \
+  X(restore_equal_logs)     /* the restore finds three equal logs, and disks fail only after it */ \
   X(upgrade)                /* the run begins without an agreed start offset */ \
   X(wait_for_ever)          /* synod.absent.replica.wait.ms never ends */ \
   /* Other rules for the start offset */ \
@@ -138,7 +139,7 @@ hidden byte damaged, sound, complete, at_position, better, two_logs, may_go_on, 
 #define committed_end(r) size[records[r] & acknowledged]
 #define leading has(unchanged, LEADER)
 #define sole_member (size[isr] == 1)
-#define may_fail (faults_so_far < faults)
+#define may_fail (faults_so_far < faults && (restored || !restore_equal_logs))
 
 #define when(condition, action) if :: (condition) -> action :: else -> skip fi
 #define each(r) for (r : 0 .. 2)
@@ -685,7 +686,8 @@ proctype controller() {
       if
       :: (isr & unchanged) != 0 -> elect_unchanged_member()
       :: (isr & unchanged) == 0 -> elect_restarted_replica()
-      :: restore && !restored && start_is_agreed -> recover_after_restore()
+      :: restore && !restored && start_is_agreed && (!restore_equal_logs || (records[0] == records[1] && records[1] == records[2])) ->
+        recover_after_restore()
       fi;
       d_step { when(chosen != NOBODY, begin_epoch()); skip }
       settle()

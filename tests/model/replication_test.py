@@ -38,6 +38,7 @@ SOUND = {
     "restore_with_an_absent_replica": "writes=2 deletions=1 restore restore_with_absent excuse_requested",
     "restore_and_lost_segment": "writes=2 deletions=1 restore faults=1 lost_segment",
     "restore_and_old_disk": "writes=2 deletions=1 restore faults=1 old_disk answer_with_two_copies",
+    "old_disk_after_a_restore": f"writes=2 restore restore_equal_logs {ONE_FAULT} old_disk",
     "simpler_rules_and_one_recognized_fault": f"writes=2 {ONE_FAULT} old_disk corruption lost_segment {SIMPLER_RULES}",
     "simpler_rules_and_restore": f"writes=2 restore faults=1 old_disk no_recovered_isr {SIMPLER_RULES}",
     # The control of the variant join_without_start.
@@ -88,6 +89,7 @@ BROKEN = {
     "no_log_at_position_and_one_old_disk": ("longer_wait", "faults=1 old_disk no_log_at_position"),
     "no_log_at_position_and_two_old_disks": ("worse_choice", "faults=2 old_disk no_log_at_position"),
     "no_better_outsider_and_unrecognized_disk": ("worse_choice", "faults=1 unrecognized_disk no_better_outsider"),
+    "no_recovered_isr_and_one_old_disk": ("listing", f"restore restore_equal_logs {ONE_FAULT} old_disk no_recovered_isr"),
     "no_disqualification_and_unrecognized_disk": ("worse_choice", "faults=1 unrecognized_disk no_disqualification"),
     "no_disqualification_and_truncation": ("worse_choice", "faults=1 corruption repair_by_truncation no_disqualification"),
 }
