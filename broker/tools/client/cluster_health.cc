@@ -1,6 +1,7 @@
 #include "broker/tools/client/cluster_health.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
@@ -141,14 +142,20 @@ std::string LossSummary(const ClusterHealth& cluster) {
   if (latest == nullptr) return "";
   std::string text = latest->kind;
   if (!latest->ranges.empty()) {
-    const broker::cluster::Loss first{.ranges = {latest->ranges.front()},
-                                      .omitted = latest->omitted + std::ssize(latest->ranges) - 1};
+    broker::cluster::Loss first{.omitted = latest->omitted};
+    std::set<broker::TopicPartition> others;
+    for (const broker::cluster::LostRange& range : latest->ranges) {
+      if (range.partition == latest->ranges.front().partition) {
+        first.Add(range);
+      } else if (others.insert(range.partition).second) {
+        ++first.omitted;
+      }
+    }
     absl::StrAppend(&text, " (", broker::cluster::DescribeRanges(first), ")");
   }
-  if (latest->possible) absl::StrAppend(&text, ", a possible loss");
   return absl::StrCat(
       count, count == 1 ? " data loss is not acknowledged: " : " data losses are not acknowledged; the latest: ",
-      Printable(text.substr(0, kMaxLossShown)), ".");
+      Printable(text.substr(0, kMaxLossShown)), latest->possible ? ", a possible loss." : ".");
 }
 
 // It goes first unless something else is wrong.

@@ -87,6 +87,8 @@ TEST(HealthAdvice, B32ItIsNeverOkWithALossThatIsNotAcknowledgedOrAListThatCannot
   EXPECT_EQ(health.Assess().level, "warning");
   EXPECT_THAT(health.Assess().summary,
               AllOf(HasSubstr("(t-0 offsets 5 to 8, and 4 more partitions)"), Not(HasSubstr("\x1b"))));
+  health.losses->front() = {.ranges = {{{"t", 0}, 5, 9}, {{"t", 1}, 1, 2}, {{"t", 0}, 20, 30}, {{"t", 1}, 4, 5}}};
+  EXPECT_THAT(health.Assess().summary, HasSubstr("(t-0 offsets 5 to 8, t-0 offsets 20 to 29, and 1 more partition)"));
   health.losses->front().acknowledged = true;
   EXPECT_EQ(health.Assess().level, "ok");
   health.losses = absl::PermissionDeniedError("hidden");
