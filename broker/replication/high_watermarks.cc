@@ -13,22 +13,21 @@ namespace synod::broker::replication {
 namespace {
 
 constexpr char kName[] = "high-watermarks";
-constexpr char kUnacknowledged[] = "unacknowledged";
 
 std::string Checksum(std::string_view text) { return absl::StrFormat("%08x", Crc32c(text)); }
 
 }  // namespace
 
-absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks,
-                                 const HighWatermarks& unacknowledged) {
+std::string EncodeOffsets(const HighWatermarks& offsets) {
   std::string text = "1\n";
-  for (const auto& [partition, offset] : marks) {
+  for (const auto& [partition, offset] : offsets) {
     absl::StrAppend(&text, partition.first.ToString(), " ", partition.second, " ", offset, "\n");
   }
-  // Earlier releases skip lines with four fields.
-  for (const auto& [partition, offset] : unacknowledged)
-    absl::StrAppend(&text, partition.first.ToString(), " ", partition.second, " ", offset, " ", kUnacknowledged, "\n");
-  text += Checksum(text);
+  return text + Checksum(text);
+}
+
+absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks) {
+  const std::string text = EncodeOffsets(marks);
   const std::string path = absl::StrCat(log_dir, "/", kName);
   const std::string next = absl::StrCat(path, ".next");
   {
@@ -38,27 +37,30 @@ absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& 
   return files->Rename(next, path);
 }
 
-HighWatermarksFile ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir) {
-  auto file = files->Open(absl::StrCat(log_dir, "/", kName), storage::OpenMode::kRead);
+HighWatermarks ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir) {
+  return ReadOffsets(files, absl::StrCat(log_dir, "/", kName));
+}
+
+HighWatermarks ReadOffsets(storage::FileSystem* files, const std::string& path) {
+  auto file = files->Open(path, storage::OpenMode::kRead);
   if (!file.ok()) return {};
   absl::StatusOr<std::string> whole = storage::ReadWhole(file->get());
   if (!whole.ok() || whole->size() < 8) return {};
   const std::string text = whole->substr(0, whole->size() - 8);
   if (Checksum(text) != whole->substr(text.size())) return {};
-  HighWatermarksFile found;
+  HighWatermarks marks;
   for (absl::string_view line : absl::StrSplit(text, '\n')) {
     const std::vector<std::string> fields = absl::StrSplit(line, ' ');
     TopicId topic;
     int32_t partition = 0;
     int64_t offset = 0;
-    const bool unacknowledged = fields.size() == 4 && fields[3] == kUnacknowledged;
-    if ((fields.size() != 3 && !unacknowledged) || !TopicId::Parse(fields[0], &topic))
+    if (fields.size() != 3 || !TopicId::Parse(fields[0], &topic))
       continue;  // the version, and what follows the last line
     if (absl::SimpleAtoi(fields[1], &partition) && absl::SimpleAtoi(fields[2], &offset)) {
-      (unacknowledged ? found.unacknowledged : found.marks)[{topic, partition}] = offset;
+      marks[{topic, partition}] = offset;
     }
   }
-  return found;
+  return marks;
 }
 
 }  // namespace synod::broker::replication

@@ -19,15 +19,12 @@ namespace synod::broker::replication {
 // By the id of the topic: one deleted and created again starts from nothing.
 using HighWatermarks = std::map<std::pair<TopicId, int32_t>, int64_t>;
 
-struct HighWatermarksFile {
-  HighWatermarks marks;
-  // Partition::unacknowledged_from, of the logs that have such records. Written only by a graceful stop.
-  HighWatermarks unacknowledged = {};
-};
-
-absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks,
-                                 const HighWatermarks& unacknowledged = {});
+absl::Status WriteHighWatermarks(storage::FileSystem* files, const std::string& log_dir, const HighWatermarks& marks);
 // Empty if there is no such file or it is damaged.
-HighWatermarksFile ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir);
+HighWatermarks ReadHighWatermarks(storage::FileSystem* files, const std::string& log_dir);
+
+// The same format, for other offsets of a directory's replicas.
+std::string EncodeOffsets(const HighWatermarks& offsets);
+HighWatermarks ReadOffsets(storage::FileSystem* files, const std::string& path);
 
 }  // namespace synod::broker::replication

@@ -43,15 +43,8 @@ void Upkeep::Stop() {
   erasures_.Stop();
   const LogDirectory& directory = *parts_.directory;
   const HighWatermarks marks = CollectHighWatermarks();
-  HighWatermarks unacknowledged;
-  parts_.for_each([&unacknowledged](const std::shared_ptr<Partition>& partition) {
-    const int64_t from = partition->unacknowledged_from();
-    if (from >= 0 && from < partition->log()->end_offset())
-      unacknowledged[{partition->topic_id(), partition->name().partition}] = from;
-  });
-  // Both are only hints.
-  if (directory.responsive() && !writing_ && (marks != written_ || !unacknowledged.empty()))
-    WriteHighWatermarks(directory.volume().files, directory.path(), marks, unacknowledged).IgnoreError();
+  if (directory.responsive() && !writing_ && marks != written_)
+    WriteHighWatermarks(directory.volume().files, directory.path(), marks).IgnoreError();  // only a hint
 }
 
 HighWatermarks Upkeep::CollectHighWatermarks() const {

@@ -38,9 +38,9 @@ void CheckHighWatermarks(std::string_view bytes) {
   sim::SimDisk disk;
   SYNOD_CHECK(disk.CreateDirectories("/logs").ok());
   disk.Put("/logs/high-watermarks", absl::StrCat(std::string(bytes), absl::Hex(Crc32c(bytes), absl::kZeroPad8)));
-  const broker::replication::HighWatermarks marks = broker::replication::ReadHighWatermarks(&disk, "/logs").marks;
+  const broker::replication::HighWatermarks marks = broker::replication::ReadHighWatermarks(&disk, "/logs");
   SYNOD_CHECK(broker::replication::WriteHighWatermarks(&disk, "/logs", marks).ok());
-  SYNOD_CHECK(broker::replication::ReadHighWatermarks(&disk, "/logs").marks == marks);
+  SYNOD_CHECK(broker::replication::ReadHighWatermarks(&disk, "/logs") == marks);
 }
 
 void CheckLogDirectory(std::string_view bytes) {

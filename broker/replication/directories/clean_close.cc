@@ -33,14 +33,18 @@ absl::Status CleanClose::CloseLogs() {
     if (!directory->is_open() || directory->slow()) continue;
     absl::Status status;
     bool linked = false;  // an older release would accept writes, and abort the source's open transactions
+    HighWatermarks unacknowledged;
     parts_.for_each([&](Partition* partition) {
       if (!status.ok() || partition->directory() != directory.get()) return;
       linked |= parts_.image->links().Following(partition->topic_id()) != nullptr;
+      const int64_t from = partition->unacknowledged_from();
+      if (from >= 0 && from < partition->log()->end_offset())
+        unacknowledged[{partition->topic_id(), partition->name().partition}] = from;
       status = partition->log()->CloseCleanly();
     });
     if (linked) SLOG_INFO("{} has linked topics, so releases before 0.4 cannot start on it", directory->path());
     if (status.ok()) status = directory->syncs()->CloseWal(directory->path(), /*stays_guarded=*/linked);
-    if (status.ok() && parts_.none_postponed()) status = directory->MarkClean();
+    if (status.ok() && parts_.none_postponed()) status = directory->MarkClean(std::move(unacknowledged));
     first_error.Update(status);
   }
   return first_error;

@@ -105,6 +105,7 @@ absl::Status LogDirectory::Open() {
   syncs_.Resume();
   Contents found{.known = true, .clean = files()->Exists(path() + kCleanMark)};
   if (found.clean) {
+    found.unacknowledged = ReadOffsets(files(), path() + kCleanMark);
     SYNOD_RETURN_IF_ERROR(files()->Remove(path() + kCleanMark));
     SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
   }
@@ -116,9 +117,7 @@ absl::Status LogDirectory::Open() {
   // directory for durable. What was seen here must not be undone by a power cut.
   if (files()->IsDirectory(path() + kReadyFolder)) SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path() + kReadyFolder));
   SYNOD_RETURN_IF_ERROR(files()->SyncDirectory(path()));
-  HighWatermarksFile stored = ReadHighWatermarks(files(), path());
-  found.high_watermarks = std::move(stored.marks);
-  if (found.clean) found.unacknowledged = std::move(stored.unacknowledged);
+  found.high_watermarks = ReadHighWatermarks(files(), path());
   SYNOD_RETURN_IF_ERROR(ReadLossEvidence(files(), path(), &found));
   std::unique_ptr<ReplicaJournal> journal = NewJournal();
   SYNOD_RETURN_IF_ERROR(journal->Load());
@@ -151,10 +150,17 @@ absl::Status LogDirectory::CheckMissing(const TopicPartition& name) {
   return listed.ok() || absl::IsNotFound(listed) ? CheckMounted() : listed;
 }
 
-absl::Status LogDirectory::MarkClean() {
+absl::Status LogDirectory::MarkClean(HighWatermarks unacknowledged) {
   // After a crash, a log that was not opened since has records behind its checkpoint, which a clean start would ignore.
   if (!contents_.clean && !contents_.all_opened) return absl::OkStatus();
-  SYNOD_RETURN_IF_ERROR(volume_.files->Open(path() + kCleanMark, storage::OpenMode::kCreate).status());
+  SYNOD_ASSIGN_OR_RETURN(const auto mark, volume_.files->Open(path() + kCleanMark, storage::OpenMode::kCreate));
+  unacknowledged.merge(contents_.unacknowledged);  // of the logs that were not opened
+  if (!unacknowledged.empty()) {
+    absl::Status status = mark->WriteAt(0, EncodeOffsets(unacknowledged));
+    if (status.ok()) status = mark->Sync();
+    // On a full disk the mark counts without them.
+    if (!status.ok() && !log::IsShortage(status)) return status;
+  }
   return volume_.files->SyncDirectory(path());
 }
 

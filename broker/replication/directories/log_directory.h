@@ -54,7 +54,7 @@ class LogDirectory {
     std::set<TopicPartition> copies;             // left in kCopyFolder
     std::set<TopicPartition> ready;              // in kReadyFolder
     HighWatermarks high_watermarks;
-    HighWatermarks unacknowledged;       // see HighWatermarksFile; empty unless `clean`
+    HighWatermarks unacknowledged;       // Partition::unacknowledged_from at the last graceful stop
     std::string losses;                  // the text of kLossesFile, until it is taken
     std::set<std::string> corrupt_wals;  // names of the write-ahead logs that a replay has set aside
     int64_t counter = 0;                 // of DiskCounter
@@ -81,8 +81,8 @@ class LogDirectory {
   absl::Status CheckMounted() const;
   // The same for a replica that was not found, which an I/O error may be hiding.
   absl::Status CheckMissing(const TopicPartition& name);
-  // All its logs were closed cleanly.
-  absl::Status MarkClean();
+  // All its logs were closed cleanly. The next start finds `unacknowledged` in its contents.
+  absl::Status MarkClean(HighWatermarks unacknowledged);
   // By the stored high watermark of a replica that is not open yet.
   bool HadRecords(const TopicPartition& name, const TopicId& topic_id);
   // Whether the replica had records, and its directory has neither them nor a checkpoint that would show the loss.

@@ -155,6 +155,25 @@ TEST_F(LossTest, B32TruncatedRecordsAreReportedOnceWhereverThePowerFails) {
   EXPECT_EQ(brokers_.at(2).replicas->unacknowledged_losses(), 1u);
 }
 
+TEST_F(LossTest, B32AGracefulStopDuringAWriteOfTheHighWatermarksKeepsWhatWasNotAcknowledged) {
+  Create({1, 2}, /*stored=*/false);
+  brokers_.Run(brokers_.options.high_watermark_checkpoint_interval - absl::Milliseconds(500));
+  brokers_.SetControllerAway(true);
+  brokers_.at(2).syncs.Hold();
+  brokers_.Send("not replicated");
+  brokers_.Run(absl::Milliseconds(50));
+  brokers_.at(1).syncs.Hold();
+  brokers_.Run(absl::Milliseconds(500));
+  bool closed = false;
+  brokers_.at(1).replicas->CloseCleanly([&](const absl::Status& status) { closed = status.ok(); });
+  brokers_.at(1).syncs.Release();
+  ASSERT_TRUE(brokers_.RunUntil([&] { return closed; }));
+  Restart(1);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.Replica(1) != nullptr; }));
+  EXPECT_EQ(brokers_.Replica(1)->log()->end_offset(), 6);
+  EXPECT_EQ(brokers_.Replica(1)->unacknowledged_from(), 5);
+}
+
 TEST_F(LossTest, B32WhatFollowsFromAnOperatorsElectionIsAcknowledged) {
   ElectUncleanly();
   cluster::PartitionState state = *brokers_.State();
