@@ -88,7 +88,9 @@ class ComparisonRule {
     result.loss = plan.loss;
     result.unclean = lacks_a_log || !result.left_out.empty() || plan.loss == Comparison::Loss::kNoCompleteLogIsKnown ||
                      (HasSoleMember() && missing_.contains(state_.isr.front()));
-    if (plan.loss == Comparison::Loss::kNone) result.holders = holders_;
+    if (plan.loss != Comparison::Loss::kNone) return result;
+    result.holders = holders_;
+    if (unclean && lacks_a_log && SoundLogs(plan.best).empty()) result.loss = Comparison::Loss::kDamagedLog;
     return result;
   }
 

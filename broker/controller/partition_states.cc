@@ -204,7 +204,7 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
   if (comparison->unclean && decision->state->unclean_accepted) {
     decision->loss = kElectionRequested;
   } else if (comparison->loss != Comparison::Loss::kNone) {
-    const bool enabled = unclean && comparison->loss == Comparison::Loss::kNoCompleteLogIsKnown;
+    const bool enabled = unclean && comparison->loss != Comparison::Loss::kSoleMemberOutdated;
     decision->loss = enabled ? kUncleanElectionEnabled : kLogsOutdated;
   }
   decision->leader_end = reports.at(decision->state->leader)->end_offset;

@@ -147,6 +147,15 @@ TEST_F(ComparisonRuleTest, B26TheOperatorOrAnUncleanElectionEndsTheWait) {
   EXPECT_FALSE(CompareLogs(partition_, reports_, brokers_, {}, false)->unclean);
 }
 
+TEST_F(ComparisonRuleTest, B32AnUncleanElectionOfADamagedMemberIsAPossibleLoss) {
+  Return(1, 5, 40);
+  EXPECT_EQ(Compare(/*unclean=*/true).loss, Comparison::Loss::kNone);
+  Return(1, -1, 0, /*damaged=*/true);
+  EXPECT_EQ(Outcome(), "2 is offline;3 is offline;");
+  EXPECT_EQ(Compare(/*unclean=*/true).loss, Comparison::Loss::kDamagedLog);
+  EXPECT_EQ(Elected(/*unclean=*/true).isr, partition_.replicas);
+}
+
 TEST_F(ComparisonRuleTest, B26AMemberThatStayedRegisteredLeadsAtOnceEvenIfItIsLeaving) {
   Register(1);
   Register(3);
