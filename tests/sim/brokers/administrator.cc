@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "tests/sim/brokers/table.h"
 #include "tests/sim/brokers/transactions/topics.h"
 
@@ -39,7 +38,8 @@ void Administrator::Ask(const Request& request, int16_t version,
                        });
 }
 
-void Administrator::Create(const std::string& topic, int32_t partitions, int16_t replicas) {
+void Administrator::Create(const std::string& topic, int32_t partitions, int16_t replicas,
+                           const std::map<std::string, std::string>& settings) {
   CreateTopicsRequest request;
   request.topics = {{topic, partitions, replicas}};
   if (topic == kTableTopic || topic == kBalancesTopic) {
@@ -49,18 +49,15 @@ void Administrator::Create(const std::string& topic, int32_t partitions, int16_t
                                  {"min.cleanable.dirty.ratio", "0.01"}};
   }
   if (topic == kExpiringTopic) request.topics[0].configs = {{"retention.bytes", "4000"}, {"segment.bytes", "2000"}};
-  if (topic == kTrimmedTopic) {
-    request.topics[0].configs = {{"retention.bytes", absl::StrCat(kTrimmedRetentionBytes)},
-                                 {"segment.bytes", absl::StrCat(kTrimmedSegmentBytes)}};
-  }
   if (topic == kUncleanTopic) request.topics[0].configs = {{"unclean.leader.election.enable", "true"}};
+  for (const auto& [name, value] : settings) request.topics[0].configs.push_back({name, value});
   request.timeout_ms = 2000;
   Ask(request, 5, [=, this](const CreateTopicsResponse* answer) {
     const auto error =
         answer == nullptr ? ErrorCode::kRequestTimedOut : static_cast<ErrorCode>(answer->topics.at(0).error_code);
     if (error == ErrorCode::kNone) ++counts_.created;
     if (error == ErrorCode::kNone || error == ErrorCode::kTopicAlreadyExists) return;
-    client_.After(absl::Milliseconds(200), [=, this] { Create(topic, partitions, replicas); });
+    client_.After(absl::Milliseconds(200), [=, this] { Create(topic, partitions, replicas, settings); });
   });
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,8 @@ class Administrator {
   Administrator(World* world, BrokerNetwork* network, NodeNumber self, int brokers, std::vector<std::string> steady,
                 std::string passing);
   // Until it is there.
-  void Create(const std::string& topic, int32_t partitions, int16_t replicas);
+  void Create(const std::string& topic, int32_t partitions, int16_t replicas,
+              const std::map<std::string, std::string>& settings = {});
   // Asks the broker `through` once.
   void ElectUnclean(const broker::TopicPartition& partition, NodeNumber through);
   void Start() { Meddle(); }

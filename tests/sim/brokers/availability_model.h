@@ -47,12 +47,13 @@ struct Obligation {
 inline Obligation ObligationOf(const PartitionFacts& partition) {
   using Disk = ReplicaFacts::Disk;
   int running = 0, members = 0, intact = 0, outdated = 0;
-  bool intact_member = false;
+  bool member_runs = false, intact_member = false;
   int64_t most_recent = 0, most_recent_counted = 0;
   for (const ReplicaFacts& replica : partition.replicas) {
     members += replica.in_sync ? 1 : 0;
     if (!replica.running) continue;
     ++running;
+    member_runs |= replica.in_sync;
     most_recent = std::max(most_recent, replica.end);
     if (!replica.counted) continue;
     most_recent_counted = std::max(most_recent_counted, replica.end);
@@ -69,6 +70,8 @@ inline Obligation ObligationOf(const PartitionFacts& partition) {
   if (running < partition.min_insync_replicas) return obligation;
   const bool two_logs = intact + outdated >= 2;
   const bool stored_position = members == 1 && intact_member;
+  // An absent sole member may have acknowledged records with acks=1, which that setting asks to keep.
+  if (partition.waits_for_absent && members == 1 && !member_runs) return obligation;
   if (two_logs || stored_position) {
     obligation.serve = Obligation::Serve::kAtOnce;
   } else if (2 * running > std::ssize(partition.replicas) && !partition.waits_for_absent) {

@@ -124,7 +124,8 @@ class Cluster {
                                    &counts_, common.transaction_sweep_interval});
     groups_ = std::make_unique<GroupWorkload>(&world_, &network_, NextClient(), brokers,
                                               tenant_ != nullptr ? tenant_->client() : nullptr, &group_checker_);
-    if (!linked) trimmed_ = std::make_unique<TrimmedTopic>(parts_, NextClient(), absl::Milliseconds(1000));
+    const bool by_time = options.seed % 13 >= 9;
+    if (!linked) trimmed_ = std::make_unique<TrimmedTopic>(parts_, NextClient(), absl::Milliseconds(1000), by_time);
     if (trimmed_ != nullptr && mixed_) trimmed_->ExpectMixedCluster();
     // A recovery after a restore waits for every broker that may have led (K12), and so does release 0.4's election.
     if (!linked && restores_ == nullptr && options.seed % 7 != 0 && options.seed % 3 == 2)
@@ -160,7 +161,7 @@ class Cluster {
     admin_->Create("table", 1, 3);
     admin_->Create(kLedgerTopic, 1, 3);
     admin_->Create(kBalancesTopic, 1, 3);
-    if (trimmed_ != nullptr) admin_->Create(kTrimmedTopic, 1, 3);
+    if (trimmed_ != nullptr) admin_->Create(kTrimmedTopic, 1, 3, trimmed_->Settings());
     loop_.Await(kBeginPhase, "it does not begin", [this] {
       return judge_.topics_born() < (trimmed_ == nullptr ? 5u : 6u) ? "a topic is missing" : judge_.Unsettled();
     });
@@ -324,6 +325,9 @@ class Cluster {
     if (second_site_ != nullptr) second_site_->Calm();
     admin_->Stop();
     if (trimmed_ != nullptr) trimmed_->Stop();
+    // The last records must expire although the clock of their preferred leader says that they are not yet written.
+    if (trimmed_ != nullptr && trimmed_->by_time() && judge_.Exists({kTrimmedTopic, 0}))
+      faults_.LeaveClockBehind(parts_.broker(judge_.ReplicasOf({kTrimmedTopic, 0}).front()));
     transactions_->Calm();
     groups_->Calm();
     for (ShareWorkload& group : shares_) group.Calm();

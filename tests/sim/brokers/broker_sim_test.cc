@@ -94,8 +94,9 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "brokers in maintenance"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
-  for (const std::string must : {"absent brokers", "partitions that served without a minority", "wrong clocks",
-                                 "deletions of records answered", "logs shortened by retention"}) {
+  for (const std::string must :
+       {"absent brokers", "partitions that served without a minority", "wrong clocks", "deletions of records answered",
+        "logs shortened by retention", "logs shortened by age"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :
@@ -143,9 +144,9 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
   EXPECT_GT(total["records acknowledged"], 0u);
   if (seeds < 15) return;
   for (const std::string must :
-       {"outdated brokers", "elections without an absent replica", "unclean elections", "losses by an unclean election",
-        "losses reported as unclean-election", "losses reported as truncated",
-        "partitions that named what they wait for", "share partitions truncated"}) {
+       {"outdated brokers", "old disks that must be recognized", "elections without an absent replica",
+        "unclean elections", "losses by an unclean election", "losses reported as unclean-election",
+        "losses reported as truncated", "partitions that named what they wait for", "share partitions truncated"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }

@@ -1,5 +1,7 @@
 #include "tests/sim/brokers/cluster_facts.h"
 
+#include <algorithm>
+
 #include "broker/cluster/znode_layout.h"
 
 namespace synod::sim {
@@ -70,14 +72,26 @@ PartitionFacts ClusterFacts::Gather(const TopicPartition& partition, const Repli
     Disk disk = parts_.broker(id).tampered() ? Disk::kEmpty : Disk::kIntact;
     if (outdated_.contains(id.value())) disk = Disk::kOutdated;
     if (replicas.missing.contains(id)) disk = Disk::kEmpty;
-    // The brokers take it for complete, as they do with an outdated member (B31).
-    const bool passes_for_complete = disk == Disk::kOutdated && replicas.eligible.contains(id);
+    // Unless the brokers recognize the copy, they take it for complete, as they do with an outdated member (B31).
+    const bool passes_for_complete = disk == Disk::kOutdated && HasRecentCopy(id) && replicas.eligible.contains(id);
     facts.replicas.push_back({.running = parts_.broker(id).powered(),
                               .disk = disk,
                               .in_sync = Contains(parts_.judge->states().states().at(partition).isr, id),
                               .counted = replicas.counted.contains(id.value()) || passes_for_complete});
   }
   return facts;
+}
+
+bool ClusterFacts::HasRecentCopy(BrokerId id) const {
+  const auto outdated = outdated_.find(id.value());
+  return outdated != outdated_.end() && outdated->second;
+}
+
+bool ClusterFacts::MayLoseAcknowledgedRecords(const TopicPartition& partition) const {
+  const bool one_copy_suffices = parts_.judge->MinInSync(partition) == 1;
+  return forced(partition) || std::ranges::any_of(parts_.judge->ReplicasOf(partition), [&](BrokerId id) {
+           return HasRecentCopy(id) || tail_rotted(id) || (one_copy_suffices && parts_.broker(id).tampered());
+         });
 }
 
 bool ClusterFacts::HasWaited(const TopicPartition& partition) const {

@@ -20,15 +20,18 @@ class ClusterFacts {
 
   void set_absent_wait(absl::Duration wait) { absent_wait_ = wait; }
   absl::Duration absent_wait() const { return absent_wait_; }
-  // The broker's logs may be older than it knows. Without this, a broker whose disks were tampered with counts as
-  // empty.
-  void OnOutdated(int id) { outdated_.insert(id); }
+  // The broker's disks are an earlier copy. Without this, a broker whose disks were tampered with counts as empty.
+  // `recent`: the copy was taken so shortly before the stop that it may go unrecognized (B40).
+  void OnOutdated(int id, bool recent) { outdated_[id] = recent; }
   // A flipped bit after the checkpoint looks like a torn write. The log is cut there, and then passes for complete.
   void OnTailRotted(int id) { tail_rotted_.insert(id); }
   bool tail_rotted(broker::BrokerId id) const { return tail_rotted_.contains(id.value()); }
   // An operator or the topic's settings allow an unclean election.
   void Force(const TopicPartition& partition) { forced_.insert(partition); }
   bool forced(const TopicPartition& partition) const { return forced_.contains(partition); }
+  // Whether the faults and the operator's commands alone explain the loss of a record that a client was told is
+  // replicated. What the brokers have stored or decided plays no part.
+  bool MayLoseAcknowledgedRecords(const TopicPartition& partition) const;
 
   // The assigned brokers, then other members of the ISR. The partition must have a state.
   std::vector<broker::BrokerId> BrokersOf(const TopicPartition& partition) const;
@@ -59,13 +62,14 @@ class ClusterFacts {
     absl::Duration since;
   };
   void See(const broker::cluster::ZnodeChange& change);
+  bool HasRecentCopy(broker::BrokerId id) const;
   PartitionFacts Gather(const TopicPartition& partition, const Replicas& replicas) const;
 
   const RunParts parts_;
   absl::Duration absent_wait_;
   std::map<TopicPartition, Tracked> partitions_;
   std::map<int, Registered> registered_;
-  std::set<int> outdated_;
+  std::map<int, bool> outdated_;
   std::set<int> tail_rotted_;
   std::set<TopicPartition> forced_;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/replication/replica_start.h"
 
 namespace synod::sim {
 
@@ -15,8 +16,8 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
     const bool reopened = seen.check + 1 != checks_;
     const int64_t end = log.end_offset();
     const int64_t synced = std::min(log.synced_offset(), partition->own_offset());  // what it may report (B6)
-    // An empty log may be a new one, after a reassignment. One that ends below the agreed start begins again there.
-    const bool empty = end == 0 || (end == log.start_offset() && partition->rewrites() > 0);
+    // An empty log may be a new one, after a reassignment. It begins at the agreed start, as does one that ends below.
+    const bool empty = end == 0 || (end == log.start_offset() && end == partition->start().offset());
     if (reopened && seen.certain && !empty && log.damaged_from() < 0 && (end < seen.synced || end > seen.end)) {
       wrong = absl::StrCat(partition->name().ToString(), " was opened with end offset ", end, ", but had synced ",
                            seen.synced, " of ", seen.end, " (B29)");

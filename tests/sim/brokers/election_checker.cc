@@ -95,6 +95,8 @@ void ElectionChecker::JudgeLeader(const Partition& leader, History* history) {
   const std::string what = absl::StrCat(leader.name().ToString(), ": broker ", leader.leader().value(), " leads with ",
                                         end, " of ", history->committed.size(), " committed records");
   if (end < history->keeps) return parts_.loop->Fail(absl::StrCat(what, ", but ", history->keeps, " must be kept"));
+  if (end < parts_.truth->acknowledged_end(leader.name()) && !facts_.MayLoseAcknowledgedRecords(leader.name()))
+    return parts_.loop->Fail(what + ", although no fault or command allows the loss of acknowledged ones");
   parts_.loop->Say(what);
   Lost& lost = lost_[leader.name()] = {end, end < history->keeps_unforced, history->emptied, {}};
   ++(*parts_.counts)[lost.forced ? "losses by an unclean election" : "losses by an outdated or empty log"];

@@ -1,5 +1,6 @@
 // Follows what the leaders commit, and compares each new leader's log with it. An election may lose committed records
 // only as far as availability_model.h allows, and without an operator only after it has waited for absent replicas.
+// That model reads the stored ISR, so a record that a client was told of is given up only if the faults explain it too.
 #pragma once
 
 #include <cstdint>

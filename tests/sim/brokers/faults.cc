@@ -8,6 +8,12 @@
 #include "broker/cluster/znode_layout.h"
 
 namespace synod::sim {
+namespace {
+
+// B42. It is more than the default retention of records and of offsets.
+constexpr absl::Duration kClockError = absl::Hours(24 * 8);
+
+}  // namespace
 
 BrokerFaults::BrokerFaults(World* world, BrokerNetwork* network, EnsembleBelow* below, ClusterJudge* judge,
                            ClusterJudge::Brokers* brokers, FaultPlan* plan, RunCounts* counts, Say say)
@@ -166,22 +172,31 @@ void BrokerFaults::Partition() {
   world_->At(absl::Milliseconds(random_.Between(50, 4000)), [this] { network_->HealAll(); });
 }
 
-// B42. Eight days are more than the default retention of records and of offsets.
 void BrokerFaults::MoveClock() {
   if (std::exchange(clock_is_wrong_, true)) return;
   ++Count("wrong clocks");
   SimBroker* const broker = random_.OneIn(3) ? nullptr : &Any();
-  const auto set = [this, broker](absl::Duration error) {
-    broker == nullptr ? void(below_->clock_errors[0] = error) : broker->SetClockError(error);
-  };
   say_(broker == nullptr ? "a coordinator's clock jumps"
                          : absl::StrCat("the clock of broker ", broker->id(), " jumps"));
-  set(absl::Hours(24 * 8) * (random_.OneIn(3) ? -1 : 1));
+  const absl::Duration error = random_.OneIn(3) ? -kClockError : kClockError;
+  broker == nullptr ? void(below_->clock_errors[0] = error) : broker->SetClockError(error);
   // It may stay wrong after the faults have ended, so expiry must go on without it.
-  world_->At(absl::Milliseconds(random_.Between(10, 12000)), [this, set] {
-    set(absl::ZeroDuration());
-    clock_is_wrong_ = false;
+  world_->At(absl::Milliseconds(random_.Between(10, 12000)), [this] {
+    if (!clock_stays_wrong_) CorrectClocks();
   });
+}
+
+void BrokerFaults::CorrectClocks() {
+  clock_is_wrong_ = false;
+  below_->clock_errors[0] = absl::ZeroDuration();
+  for (const auto& broker : *brokers_) broker->SetClockError(absl::ZeroDuration());
+}
+
+void BrokerFaults::LeaveClockBehind(SimBroker& broker) {
+  CorrectClocks();
+  clock_is_wrong_ = clock_stays_wrong_ = true;
+  say_(absl::StrCat("the clock of broker ", broker.id(), " stays behind"));
+  broker.SetClockError(-kClockError);
 }
 
 // B12: neither of these two may end a broker.

@@ -43,6 +43,8 @@ class BrokerFaults {
   void LookAfter();
   // No further faults, and the present ones end.
   void End();
+  // From now on its clock is days behind, and all others are right.
+  void LeaveClockBehind(SimBroker& broker);
   // It starts again by itself.
   void CrashOne(SimBroker& broker, CrashKind kind);
   // What docs/disks.md tells the operator to do about a corrupt last copy. Returns its partition, if there was one.
@@ -56,6 +58,7 @@ class BrokerFaults {
   void PauseOne(SimBroker& broker);
   void Partition();
   void MoveClock();
+  void CorrectClocks();
   void FillDisk(SimBroker& broker);
   void TakeDescriptors(SimBroker& broker);
   void RestoreEnsemble();
@@ -99,6 +102,7 @@ class BrokerFaults {
   std::vector<VolumeImage> images_;  // one for each of its directories
   Restores* restores_ = nullptr;
   bool clock_is_wrong_ = false;
+  bool clock_stays_wrong_ = false;
   bool ended_ = false;
 };
 

@@ -31,12 +31,15 @@ void LossChecker::SeeState(const TopicPartition& partition) {
   const auto state = parts_.judge->states().states().find(partition);
   if (state == parts_.judge->states().states().end() || !parts_.judge->Exists(partition)) return;
   const std::vector<broker::BrokerId> before = std::exchange(in_sync_[partition], state->second.isr);
+  std::set<broker::BrokerId>& leaders = leaders_[partition];
   if (state->second.leader != broker::kNoBroker && state->second.unclean_epoch == state->second.leader_epoch) {
     if (facts_.forced(partition)) exposed_.insert(partition);
-    if (before.size() == 1 && before.front() != state->second.leader) superseded_.insert(partition);
-    if (facts_.HasWaited(partition))
-      (parts_.broker(state->second.leader).tampered() ? exposed_ : superseded_).insert(partition);
+    const bool waited = facts_.HasWaited(partition);
+    if (waited && parts_.broker(state->second.leader).tampered()) exposed_.insert(partition);
+    if (waited || (before.size() == 1 && before.front() != state->second.leader))
+      superseded_.try_emplace(partition, leaders.size() == 1 ? *leaders.begin() : broker::kNoBroker);
   }
+  if (state->second.leader != broker::kNoBroker) leaders.insert(state->second.leader);
   for (const PartitionFacts& facts : {facts_.BeforeLastState(partition), facts_.Of(partition)}) {
     const auto complete = [](const ReplicaFacts& each) {
       return each.counted && each.disk == ReplicaFacts::Disk::kIntact;
@@ -52,8 +55,12 @@ bool LossChecker::MayHaveLost(const cluster::Loss& loss, const TopicPartition& p
   if (kind == cluster::kLeftOutLoss) return restores_;
   if (kind == cluster::kShortLogLoss && restores_ && deleted_.contains(partition.topic)) return true;
   SeeState(partition);
-  return exposed_.contains(partition) ||
-         (kind == cluster::kTruncatedLoss && (restores_ || (loss.possible && superseded_.contains(partition))));
+  if (exposed_.contains(partition)) return true;
+  if (kind != cluster::kTruncatedLoss) return false;
+  if (restores_) return true;
+  const auto superseded = superseded_.find(partition);
+  if (!loss.possible || superseded == superseded_.end()) return false;
+  return !only_acks_all_ || superseded->second != loss.broker || parts_.broker(loss.broker).counts().crashes > 0;
 }
 
 void LossChecker::SeeLoss(const cluster::Loss& loss) {

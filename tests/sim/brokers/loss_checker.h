@@ -4,6 +4,7 @@
 // - There was an unclean election, or a tampered replica was elected without an absent one.
 // - Records were set aside after an election that had waited in vain for an absent replica, or that replaced an absent
 //   sole member of the ISR, which may have acknowledged records with acks=1. Such a loss must be marked as possible.
+//   If no client used acks=1, a broker that wrote the whole log and never crashed knows better, and must not list it.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.
 #pragma once
@@ -27,6 +28,7 @@ class LossChecker {
   LossChecker(const RunParts& parts, const ClusterFacts* facts);
 
   void ExpectRestores() { restores_ = true; }
+  void ExpectOnlyAcksAll() { only_acks_all_ = true; }
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.
   std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;
@@ -40,11 +42,14 @@ class LossChecker {
   const ClusterFacts& facts_;
   std::map<std::string, broker::cluster::Loss> entries_;  // by id
   std::set<broker::TopicPartition> exposed_;              // for one of the first two reasons
-  std::set<broker::TopicPartition> superseded_;           // for the third
+  // For the third, with the broker that had written the whole log, if there is one.
+  std::map<broker::TopicPartition, broker::BrokerId> superseded_;
+  std::map<broker::TopicPartition, std::set<broker::BrokerId>> leaders_;  // so far
   std::map<broker::TopicPartition, std::vector<broker::BrokerId>> in_sync_;
   std::set<std::string> vanished_;
   std::set<std::string> deleted_;  // a restore brings such a topic back without its records
   bool restores_ = false;
+  bool only_acks_all_ = false;
 };
 
 }  // namespace synod::sim

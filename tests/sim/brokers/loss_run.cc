@@ -29,6 +29,8 @@ using broker::TopicPartition;
 
 // Two session timeouts of synod_session.cc, plus ten seconds.
 constexpr absl::Duration kProgressTimeout = absl::Seconds(18);
+// A copy that lacks the writes of so long a time must be recognized ("Outdated broker disk" in docs/runbooks.md).
+constexpr absl::Duration kRecognizedAge = absl::Milliseconds(4500);
 constexpr NodeNumber kLossClients = 100;
 
 class LossRun {
@@ -47,6 +49,7 @@ class LossRun {
     facts_.set_absent_wait(common.absent_replica_wait);
     facts_.Force({kUncleanTopic, 0});
     judge_.AllowLosses();
+    losses_.ExpectOnlyAcksAll();
     const int drawn = random_.OneIn(4) ? static_cast<int>(random_.Between(4, 5)) : 3;
     const int count = options.machines != 0 ? options.machines : drawn;
     for (int id = 1; id <= count; ++id)
@@ -95,12 +98,13 @@ class LossRun {
   SimBroker& AnyBroker() { return *brokers_[random_.Below(brokers_.size())]; }
 
   bool Begin() {
+    loop_.Say("absent replicas are awaited for " + absl::FormatDuration(facts_.absent_wait()));
     for (const auto& each : brokers_) each->Start();
     admin_->Create("alpha", 3, 3);
     admin_->Create("beta", 1, 2);
     admin_->Create("solo", 1, 1);
     admin_->Create(kUncleanTopic, 1, 3);
-    admin_->Create(kTrimmedTopic, 1, 3);
+    admin_->Create(kTrimmedTopic, 1, 3, trimmed_->Settings());
     const auto why_not = [this] { return judge_.topics_born() < 5 ? "a topic is missing" : judge_.Unsettled(); };
     if (!loop_.Await(kProgressTimeout, "it does not begin", why_not)) return false;
     if (second_site_ != nullptr) second_site_->Start();
@@ -123,6 +127,9 @@ class LossRun {
     StepFor(1500);
     std::vector<VolumeImage> images;
     for (const auto& volume : victim.volumes()) images.emplace_back(*volume);
+    const uint64_t kind = random_.Below(8);
+    const bool recent = kind >= 3 || random_.OneIn(2);
+    if (!recent) loop_.StepUntil(kRecognizedAge, nullptr);
     if (random_.OneIn(3)) CutOff(AnyBroker());
     StepFor(2500);
     if (random_.OneIn(4)) {
@@ -136,7 +143,7 @@ class LossRun {
     // By then nothing that the brokers had sent can change an in-sync set.
     loop_.StepUntil(absl::Milliseconds(600), nullptr);
     network_.HealAll();
-    Tamper(victim, images);
+    Tamper(kind, victim, images, recent);
   }
 
   void CutOff(const SimBroker& alone) {
@@ -146,12 +153,12 @@ class LossRun {
     }
   }
 
-  void Tamper(SimBroker& victim, const std::vector<VolumeImage>& images) {
-    const uint64_t kind = random_.Below(8);
+  void Tamper(uint64_t kind, SimBroker& victim, const std::vector<VolumeImage>& images, bool recent) {
     if (kind < 3) {
       Note("outdated brokers", victim);
       for (size_t i = 0; i < images.size(); ++i) victim.RollBack(*victim.volumes()[i], images[i]);
-      facts_.OnOutdated(victim.id());
+      facts_.OnOutdated(victim.id(), recent);
+      counts_["old disks that must be recognized"] += recent ? 0 : 1;
       for (const auto& [partition, state] : judge_.states().states()) {
         if (state.isr == std::vector{broker::BrokerId(victim.id())} && judge_.ReplicasOf(partition).size() > 1)
           ++counts_["sole in-sync replicas rolled back"];
@@ -279,8 +286,9 @@ class LossRun {
     }
     for (const auto& [id, end] : lost.holders) {
       SimBroker& holder = parts_.broker(id);
-      // The records may have been deleted by the time that the holder returns, or an old disk may have replaced them.
-      if (!holder.powered() || holder.counts().rolled_back > 0 || partition.topic == kTrimmedTopic) continue;
+      // The records may have been deleted by the time that the holder returns. Holders were intact at the loss, so
+      // a fault of its disk since then may have taken them.
+      if (!holder.powered() || holder.tampered() || partition.topic == kTrimmedTopic) continue;
       const auto has_them = [&, end = end](const auto& copy) {
         return copy.first.second.topic.starts_with(partition.ToString() + "-truncated-") &&
                copy.second.end_offset >= end;

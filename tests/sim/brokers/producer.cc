@@ -47,13 +47,14 @@ void SimProducer::MakeBatch() {
   batch.index = made_++;
   batch.number = truth_->sent(stream_);
   batch.count = static_cast<int>(client_.random().Between(1, 3));
+  batch.timestamp = kSimEpochMs + (options_.on_timed_batch ? absl::ToInt64Milliseconds(client_.now()) : 0);
   broker::BatchBuilder builder;
   const bool table = options_.partition.topic == kTableTopic;
   for (int64_t number = batch.number; number < batch.number + batch.count; ++number) {
     const std::string value = truth_->NextValue(stream_, client_.random().Below(table ? 40 : 400));
     builder.Add(table ? TableKey(number) : "key",
                 table && IsTableTombstone(number) ? std::nullopt : std::optional<std::string_view>(value),
-                1'700'000'000'000);
+                batch.timestamp);
   }
   // Compressed batches are validated on another thread, and plain ones must not overtake them (B15).
   broker::BatchHeader header = builder.header();
@@ -126,6 +127,7 @@ void SimProducer::Settle(int64_t number, int64_t offset) {
   if (batch == batches_.end()) return;
   for (int i = 0; i < batch->count; ++i)
     truth_->OnAcknowledged(stream_, number + i, offset < 0 ? -1 : offset + i, client_.now());
+  if (options_.on_timed_batch && offset >= 0) options_.on_timed_batch(offset, batch->timestamp);
   batches_.erase(batch);
 }
 

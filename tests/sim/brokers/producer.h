@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <string>
 
 #include "broker/protocol/messages.h"
@@ -12,12 +13,17 @@
 
 namespace synod::sim {
 
+// What a right SimClock shows when a run begins.
+inline constexpr int64_t kSimEpochMs = 1'700'000'000'000;
+
 struct ProducerOptions {
   broker::TopicPartition partition;
   Promise promise = Promise::kExactlyOnce;
   absl::Duration think = absl::Milliseconds(20);  // from one batch to the next, on average
   size_t in_flight = 5;                           // of an idempotent one; others send one by one, for the order
   bool topic_may_go = false;                      // it is deleted and created again now and then
+  // If set, the records carry the true time of their creation, and this is told where an acknowledged batch begins.
+  std::function<void(int64_t offset, int64_t timestamp)> on_timed_batch = nullptr;
 };
 
 class SimProducer {
@@ -46,6 +52,7 @@ class SimProducer {
     int64_t number = 0;  // of its first record
     int32_t sequence = 0;
     int count = 0;
+    int64_t timestamp = 0;
     std::string records;  // without producer id and sequence
     bool sent = false;
     int times = 0;

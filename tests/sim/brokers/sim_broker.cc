@@ -281,6 +281,7 @@ void SimBroker::Close() {
 void SimBroker::Crash(CrashKind kind) {
   if (!up()) return;
   if (!left_) RememberHeld();
+  counts_.crashes += left_ ? 0 : 1;
   network_->End(id_, /*silently=*/kind != CrashKind::kKeepAll && random_.OneIn(2));
   const auto& counts = process_->node->replicas()->counts();
   counts_.shrinks += counts.in_sync_shrinks;

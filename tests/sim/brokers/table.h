@@ -14,6 +14,7 @@ inline constexpr char kExpiringTopic[] = "brief";
 // See trimmed_topic.h.
 inline constexpr char kTrimmedTopic[] = "trimmed";
 inline constexpr int64_t kTrimmedRetentionBytes = 8000;
+inline constexpr int64_t kTrimmedRetentionMs = 3000;
 inline constexpr int64_t kTrimmedSegmentBytes = 3000;
 // It has unclean.leader.election.enable=true (loss_run.h).
 inline constexpr char kUncleanTopic[] = "unclean";

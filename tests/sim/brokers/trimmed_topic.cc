@@ -18,16 +18,28 @@ constexpr int64_t kLargestRecordBytes = 500;
 
 }  // namespace
 
-TrimmedTopic::TrimmedTopic(const RunParts& parts, NodeNumber self, absl::Duration pause)
+TrimmedTopic::TrimmedTopic(const RunParts& parts, NodeNumber self, absl::Duration pause, bool by_time)
     : parts_(parts),
       pause_(pause),
+      by_time_(by_time),
       client_(parts.world, parts.network, self, static_cast<int>(parts.brokers->size())),
       producer_(parts.world, parts.network, self, client_.brokers(), parts.truth,
-                {partition_, Promise::kAtLeastOnce, absl::Milliseconds(50)}) {}
+                {.partition = partition_,
+                 .promise = Promise::kAtLeastOnce,
+                 .think = absl::Milliseconds(50),
+                 .on_timed_batch = [this](int64_t offset, int64_t timestamp) {
+                   if (by_time_) timestamps_[offset] = timestamp;
+                 }}) {}
+
+std::map<std::string, std::string> TrimmedTopic::Settings() const {
+  return {{by_time_ ? "retention.ms" : "retention.bytes",
+           absl::StrCat(by_time_ ? kTrimmedRetentionMs : kTrimmedRetentionBytes)},
+          {"segment.bytes", absl::StrCat(kTrimmedSegmentBytes)}};
+}
 
 void TrimmedTopic::Start() {
   producer_.Start();
-  DeleteLater();
+  if (!by_time_) DeleteLater();
   Tick();
 }
 
@@ -88,6 +100,7 @@ void TrimmedTopic::CheckReplica(const SimBroker& host, const StateJudge::Partiti
   if (replica->directory()->log_files()->space()->full()) dropped_ = std::max(dropped_, start);
   if (start <= std::max(requested_, highest_start_)) return;
   highest_start_ = start;
+  if (by_time_) return CheckAges(host, start);
   ++(*parts_.counts)["logs shortened by retention"];
   if ((highest_end_ - start) * kLargestRecordBytes < kTrimmedRetentionBytes) {
     parts_.truth->Violated(absl::StrCat(partition_.ToString(), ": broker ", host.id(), " keeps only the offsets ",
@@ -95,11 +108,24 @@ void TrimmedTopic::CheckReplica(const SimBroker& host, const StateJudge::Partiti
   }
 }
 
+void TrimmedTopic::CheckAges(const SimBroker& host, int64_t start) {
+  ++(*parts_.counts)["logs shortened by age"];
+  const int64_t now_ms = kSimEpochMs + absl::ToInt64Milliseconds(client_.now());
+  while (!timestamps_.empty() && timestamps_.begin()->first < start) {
+    const auto [offset, timestamp] = *timestamps_.begin();
+    timestamps_.erase(timestamps_.begin());
+    if (now_ms - timestamp >= kTrimmedRetentionMs) continue;
+    parts_.truth->Violated(absl::StrCat(partition_.ToString(), ": broker ", host.id(), " has erased offset ", offset,
+                                        " at the age of ", now_ms - timestamp, " ms, before retention.ms (B42)"));
+  }
+}
+
 std::string TrimmedTopic::WhyNotQuiet() const {
   if (!producer_.Idle()) return producer_.ToString();
+  const int64_t most_bytes = by_time_ ? 0 : kTrimmedRetentionBytes + 2 * kTrimmedSegmentBytes;
   for (const auto& each : *parts_.brokers) {
     const Partition* const replica = each->Find(partition_);
-    if (replica != nullptr && replica->log()->size_bytes() > kTrimmedRetentionBytes + 2 * kTrimmedSegmentBytes)
+    if (replica != nullptr && replica->log()->size_bytes() > most_bytes)
       return absl::StrCat("broker ", each->id(), " does not apply the retention of ", partition_.ToString());
   }
   return "";

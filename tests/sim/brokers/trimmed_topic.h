@@ -1,13 +1,16 @@
-// A partition whose oldest records are removed by a small retention.bytes and by DeleteRecords requests.
+// A partition whose oldest records are removed by a small retention.bytes and by DeleteRecords requests, or else only
+// by a short retention.ms.
 //
 // The checks, every few milliseconds:
 // - Once a deletion was answered, no replica that serves consumers in the current leader epoch starts below it.
-// - A leader starts above the highest requested offset only as far as the retention allows.
+// - A leader starts above the highest requested offset only as far as the retention allows. The age of a record is
+//   the true one, whatever the servers' clocks say.
 // After the faults end, every replica shrinks to the retention. cluster_judge.h checks the records that remain.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include "tests/sim/brokers/kafka_client.h"
@@ -19,8 +22,11 @@ namespace synod::sim {
 class TrimmedTopic {
  public:
   // `pause`: the longest time between an answer and the next deletion. The brokers must exist.
-  TrimmedTopic(const RunParts& parts, NodeNumber self, absl::Duration pause);
+  TrimmedTopic(const RunParts& parts, NodeNumber self, absl::Duration pause, bool by_time = false);
 
+  bool by_time() const { return by_time_; }
+  // To create kTrimmedTopic with.
+  std::map<std::string, std::string> Settings() const;
   // Once kTrimmedTopic exists.
   void Start();
   void Stop();
@@ -36,12 +42,15 @@ class TrimmedTopic {
   void Delete();
   void Tick();
   void CheckReplica(const SimBroker& host, const StateJudge::PartitionState& state);
+  void CheckAges(const SimBroker& host, int64_t start);
 
   const RunParts parts_;
   const broker::TopicPartition partition_{kTrimmedTopic, 0};
   const absl::Duration pause_;
+  const bool by_time_;
   KafkaClient client_;
   SimProducer producer_;
+  std::map<int64_t, int64_t> timestamps_;  // of the acknowledged batches that every replica still has, by offset
   int64_t requested_ = 0;
   int64_t answered_ = 0;
   int64_t highest_end_ = 0;
