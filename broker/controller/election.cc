@@ -39,7 +39,9 @@ class Candidates {
       if (!(InSync(id) && Unchanged(id)) && (stays || !MayLeadAfterRestart(id))) continue;
       if (best == kNoBroker || Reluctance(id) < Reluctance(best)) best = id;
     }
-    return best;
+    const BrokerId ready = state_.successor_is_ready ? state_.successor : kNoBroker;
+    const bool as_good = best != now && InSync(ready) && Unchanged(ready) && Reluctance(ready) <= Reluctance(best);
+    return as_good ? ready : best;
   }
 
   // From outside the in-sync set, or from inside with a new disk.
@@ -100,8 +102,9 @@ class Candidates {
   }
   // Of a registered broker. Among equals the leader stays, so nothing moves while all disks are slow.
   int Reluctance(BrokerId id) const {
-    return (Assigned(id) ? 0 : 16) + (Leaving(id) ? 8 : 0) + (Contains(partition_.slow, id) ? 4 : 0) +
-           (Unchanged(id) ? 0 : 2) + (Registered(id)->maintenance ? 1 : 0);
+    const bool slow = Contains(partition_.slow, id) || Contains(rules_.passed_over, id);
+    return (Assigned(id) ? 0 : 16) + (Leaving(id) ? 8 : 0) + (slow ? 4 : 0) + (Unchanged(id) ? 0 : 2) +
+           (Registered(id)->maintenance ? 1 : 0);
   }
   // The replicas by preference, then those in sync that are none any more (a reassignment was cancelled).
   std::vector<BrokerId> InOrder() const {
@@ -237,7 +240,8 @@ std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, 
 }
 
 std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, const Brokers& brokers,
-                                                const TopicSettings& settings) {
+                                                const TopicSettings& settings,
+                                                const std::vector<BrokerId>& passed_over) {
   if (!partition.state.has_value() || (partition.adding.empty() && partition.removing.empty())) return std::nullopt;
   PartitionInfo after = partition;
   after.adding.clear();
@@ -248,6 +252,7 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
     return std::nullopt;
   ElectionRules rules;
   rules.new_epoch = !partition.removing.empty();
+  rules.passed_over = passed_over;
   rules.compare_logs = true;  // one that stays is in sync, so no restarted broker is needed
   if (std::optional<PartitionState> next = NextState(after, brokers, rules)) after.state = std::move(next);
   return after;

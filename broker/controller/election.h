@@ -30,8 +30,9 @@ struct ElectionRules {
   // may lead from outside the in-sync set too.
   bool compare_logs = false;
   std::vector<BrokerId> current = {};
-  LeaderEpoch epoch_floor = kNoEpoch;  // of a linked topic (C2)
-  bool requested = false;              // an operator asked for an unclean election
+  LeaderEpoch epoch_floor = kNoEpoch;      // of a linked topic (C2)
+  bool requested = false;                  // an operator asked for an unclean election
+  std::vector<BrokerId> passed_over = {};  // they did not catch up in this handover, and count as slow (B41)
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A
@@ -55,7 +56,8 @@ std::optional<std::string> ReassignmentObstacle(const cluster::PartitionInfo& pa
 
 // The partition after its reassignment, with the state that goes with it; nullopt: none is under way, or it must wait.
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
-                                                         const Brokers& brokers, const TopicSettings& settings);
+                                                         const Brokers& brokers, const TopicSettings& settings,
+                                                         const std::vector<BrokerId>& passed_over = {});
 
 // Whether the state names the log directory that `broker` has now.
 bool HasSameDisk(const cluster::PartitionState& state, const cluster::BrokerInfo& broker);

@@ -126,7 +126,8 @@ bool PartitionStates::Settled(const TopicPartition& partition) const {
   if (Held(partition)) return false;
   const Decision decision = Next(partition, false);
   return !decision.state.has_value() && !decision.awaits_reports &&
-         (!decision.awaits_time || image_->partition(partition)->state->leader == kNoBroker);
+         (!decision.awaits_time || image_->partition(partition)->state->leader == kNoBroker ||
+          image_->partition(partition)->state->successor == kNoBroker);
 }
 
 void PartitionStates::Examine(const TopicPartition& partition, bool urgent) {
@@ -168,10 +169,11 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
   rules.epoch_floor = floor;
   rules.compare_logs = compares_logs_;
   rules.requested = asked.unclean.count(name) != 0;
+  if (const TimedWait* const wait = WaitOf(name)) rules.passed_over = wait->passed_over;
   Decision decision{NextState(*partition, image_->brokers(), rules)};
   ForgetPositionIfRewound(*image_, name, &decision.state);
   if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) {
-    HandOver(name, &decision);
+    HandOver(name, rules, &decision);
     return decision;
   }
   const bool unclean = rules.requested || config_.Settings(name.topic).unclean_leader_election;
@@ -192,9 +194,10 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
                               Decision* decision) const {
   const PartitionInfo& partition = *image_->partition(name);
   const ReplicaReports reports = ReportsOn(*image_, name);
+  const TimedWait* const wait = WaitOf(name);
   const std::optional<Comparison> comparison =
       CompareLogs(partition, reports, image_->brokers(), GivenUpFor(*image_, name.topic), unclean,
-                  WaitIsOver(name) ? Absence::kWaitIsOver : AbsenceUnder(*options_));
+                  wait != nullptr && wait->over ? Absence::kWaitIsOver : AbsenceUnder(*options_));
   if (!comparison.has_value()) return false;
   decision->awaits_reports = rules.requested && comparison->awaits_reports;
   decision->awaits_time = comparison->depends_on_wait;
@@ -211,27 +214,32 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
   return true;
 }
 
-void PartitionStates::HandOver(const TopicPartition& name, Decision* decision) const {
+void PartitionStates::HandOver(const TopicPartition& name, const ElectionRules& rules, Decision* decision) const {
   const PartitionInfo& partition = *image_->partition(name);
   std::optional<PartitionState> next = decision->state;
   // Reassignments writes that state, together with the assignment.
   if (!next.has_value() && Contains(partition.removing, partition.state->leader)) {
-    if (const auto finished = FinishReassignment(partition, image_->brokers(), config_.Settings(name.topic)))
+    if (const auto finished =
+            FinishReassignment(partition, image_->brokers(), config_.Settings(name.topic), rules.passed_over))
       next = finished->state;
   }
   if (!next.has_value()) {
     decision->state = WithSuccessor(*partition.state, kNoBroker, /*ready=*/false);
+    // The request would begin the same handover again, so remember its outcome until it is answered.
+    decision->awaits_time = !rules.passed_over.empty() && image_->elections().preferred.count(name) != 0;
   } else if (AwaitsHandover(partition, *next, image_->brokers())) {
-    decision->state = WithSuccessor(*partition.state, next->leader, /*ready=*/WaitIsOver(name));
+    decision->state =
+        WithSuccessor(*partition.state, next->leader, /*ready=*/Contains(rules.passed_over, next->leader));
     decision->awaits_time = true;
   }
 }
 
-bool PartitionStates::WaitIsOver(const TopicPartition& name) const {
+const PartitionStates::TimedWait* PartitionStates::WaitOf(const TopicPartition& name) const {
   const PartitionState& state = *image_->partition(name)->state;
   const auto wait = waits_.find(name);
-  return wait != waits_.end() && wait->second.over && wait->second.epoch == state.leader_epoch &&
-         wait->second.leader == state.leader;
+  const bool current =
+      wait != waits_.end() && wait->second.epoch == state.leader_epoch && wait->second.leader == state.leader;
+  return current ? &wait->second : nullptr;
 }
 
 void PartitionStates::AwaitTime(const TopicPartition& name, bool needed) {
@@ -240,11 +248,22 @@ void PartitionStates::AwaitTime(const TopicPartition& name, bool needed) {
   TimedWait& wait = waits_[name];
   if (wait.number != 0 && wait.epoch == state.leader_epoch && wait.leader == state.leader) return;
   wait = {state.leader_epoch, state.leader, ++waits_begun_};
-  const absl::Duration delay = state.leader == kNoBroker ? options_->absent_replica_wait : kHandoverTimeout;
-  mandate_->After(delay, [this, name, number = wait.number] {
+  EndWaitAfter(state.leader == kNoBroker ? options_->absent_replica_wait : kHandoverTimeout, name, wait.number);
+}
+
+void PartitionStates::EndWaitAfter(absl::Duration delay, const TopicPartition& name, uint64_t number) {
+  mandate_->After(delay, [this, name, number] {
     const auto found = waits_.find(name);
     if (found == waits_.end() || found->second.number != number) return;
-    found->second.over = true;
+    TimedWait& wait = found->second;
+    wait.over = true;
+    const PartitionInfo* const partition = image_->partition(name);
+    if (wait.leader != kNoBroker && partition != nullptr && partition->state.has_value()) {
+      const BrokerId successor = partition->state->successor;
+      if (!partition->state->successor_is_ready && !Contains(wait.passed_over, successor))
+        wait.passed_over.push_back(successor);
+      EndWaitAfter(kNextSuccessorTimeout, name, number);
+    }
     Examine(name, true);
   });
 }

@@ -61,6 +61,7 @@ class PartitionStates {
     BrokerId leader = kNoBroker;
     uint64_t number = 0;
     bool over = false;
+    std::vector<BrokerId> passed_over = {};  // the successors whose time has run out
   };
   struct Batch {
     std::vector<TopicPartition> partitions;
@@ -80,9 +81,11 @@ class PartitionStates {
   // For a partition without a leader. False: there are no logs to compare.
   bool Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean, Decision* decision) const;
   // For a partition that has a leader: makes a planned change of it wait for the successor.
-  void HandOver(const TopicPartition& name, Decision* decision) const;
+  void HandOver(const TopicPartition& name, const ElectionRules& rules, Decision* decision) const;
   void AwaitTime(const TopicPartition& name, bool needed);
-  bool WaitIsOver(const TopicPartition& name) const;
+  // Null unless it began under the present leader and epoch.
+  const TimedWait* WaitOf(const TopicPartition& name) const;
+  void EndWaitAfter(absl::Duration delay, const TopicPartition& name, uint64_t number);
   void NoteLoss(const TopicPartition& name, const Decision& decision, Batch* batch) const;
   void PumpSoon(absl::Duration delay);
   void Pump();

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "broker/cluster/features.h"
@@ -55,8 +56,38 @@ TEST_F(HandoverTest, ALeaderThatShutsDownLeadsUntilItsSuccessorIsReady) {
 TEST_F(HandoverTest, TheWaitIsBounded) {
   cluster_.Leave(1);
   ExpectWaitFor(2);
-  cluster_.RunFor(kHandoverTimeout);
+  cluster_.RunFor(kHandoverTimeout + kNextSuccessorTimeout);
   EXPECT_EQ(State().leader, BrokerId(2));
+}
+
+TEST_F(HandoverTest, ASuccessorThatHangsIsPassedOverForAnotherMember) {
+  cluster_.Leave(1);
+  ExpectWaitFor(2);
+  cluster_.RunFor((kHandoverTimeout + kNextSuccessorTimeout) / 2);
+  EXPECT_EQ(State().successor, BrokerId(3));
+  MarkReady();
+  EXPECT_EQ(State().leader, BrokerId(3));
+}
+
+TEST_F(HandoverTest, SoItIsAtTheEndOfAReassignment) {
+  cluster_.ChangeTopic("t", [](cluster::TopicInfo* topic) { topic->partitions[0].removing = {BrokerId(1)}; });
+  ExpectWaitFor(2);
+  cluster_.RunFor((kHandoverTimeout + kNextSuccessorTimeout) / 2);
+  MarkReady();
+  cluster_.RunFor(absl::Milliseconds(500));
+  EXPECT_EQ(cluster_.StateText({"t", 0}), "3/1[2,3]");
+}
+
+TEST_F(HandoverTest, ALeaderThatCanStayDoesNotGiveWayToAPreferredOneThatHangs) {
+  cluster_.ChangeTopic("t", [](cluster::TopicInfo* topic) { std::ranges::reverse(topic->partitions[0].replicas); });
+  cluster::Write election = cluster::Write::Put("/admin/preferred_replica_election",
+                                                R"({"version":1,"partitions":[{"topic":"t","partition":0}]})");
+  election.make_parents = true;
+  cluster_.ensemble.Commit({election});
+  ExpectWaitFor(3);
+  cluster_.RunFor(5 * kHandoverTimeout);
+  EXPECT_EQ(State().leader, BrokerId(1));
+  EXPECT_EQ(State().successor, kNoBroker);
 }
 
 TEST_F(HandoverTest, ALeaderThatDiesIsNotWaitedFor) {
