@@ -38,6 +38,7 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       name_hash_(Crc32c(directory_.path().substr(directory_.path().rfind('/') + 1))),
       purged_(&directory_, recovered.purged_offset, recovered.state.cleaned_offset),
       rewind_(&directory_, recovered.rewind_state),
+      start_without_checkpoint_(recovered.start_is_guessed ? std::optional(recovered.start_mark.erased) : std::nullopt),
       start_mark_(&directory_, recovered.start_mark),
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset, recovered.clean) {}

@@ -46,6 +46,7 @@ class DiskLog final : public PartitionLog {
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }
   absl::Status RaiseStart(int64_t offset) override { return truncator_.RaiseStart(offset); }
   absl::Status LowerStart(int64_t offset) override { return truncator_.LowerStart(offset); }
+  std::optional<int64_t> start_without_checkpoint() const override { return start_without_checkpoint_; }
   absl::Status SetStoredStart(const StoredStart& start) override {
     return start_mark_.Store({start, std::max(start.start.offset, start_offset())});
   }
@@ -165,6 +166,7 @@ class DiskLog final : public PartitionLog {
   const uint32_t name_hash_;
   PurgedOffset purged_;
   RewindStateFile rewind_;
+  const std::optional<int64_t> start_without_checkpoint_;
   StartMarkFile start_mark_;
   SegmentList segments_;
   LogSyncer syncer_;

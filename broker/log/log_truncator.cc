@@ -201,12 +201,12 @@ absl::Status LogTruncator::ResetTo(int64_t offset) {
   // After a crash, recovery deletes the old segments because the checkpoint does not list them.
   SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
   segments_.Reset(std::move(next));
-  SYNOD_RETURN_IF_ERROR(LowerMark(offset));
+  SYNOD_RETURN_IF_ERROR(MarkStart(offset));
   return AsFatal(syncer_.SyncNow());
 }
 
-absl::Status LogTruncator::LowerMark(int64_t offset) {
-  const absl::Status status = mark_.Store({mark_.value().agreed, std::min(mark_.value().erased, offset)});
+absl::Status LogTruncator::MarkStart(int64_t offset) {
+  const absl::Status status = mark_.Store({mark_.value().agreed, offset});
   return IsShortage(status) ? absl::OkStatus() : status;
 }
 
@@ -229,7 +229,7 @@ absl::Status LogTruncator::LowerStart(int64_t offset) {
   syncer_.OnChanged();
   SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
   segments_.LowerStart(std::move(next));
-  return LowerMark(offset);
+  return MarkStart(offset);
 }
 
 absl::Status LogTruncator::RaiseStart(int64_t offset) {

@@ -45,8 +45,8 @@ class LogTruncator {
   absl::Status RefuseForDamage(const Segment& segment, const Damage& damage);
   // The producers of about the last `within` bytes of the log.
   absl::StatusOr<ProducerTable> ScanProducers(uint64_t within);
-  // The start has fallen to `offset`, so the mark must not excuse the loss of later segments.
-  absl::Status LowerMark(int64_t offset);
+  // The log now starts at `offset`, so the mark must excuse the absence of exactly the earlier segments.
+  absl::Status MarkStart(int64_t offset);
   absl::Status DeleteFirst(size_t count);
   absl::Status CheckpointWithoutFirst(size_t count);
 

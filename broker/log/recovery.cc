@@ -253,6 +253,7 @@ class Recovery {
     const int64_t promised = state.end_offset;  // all below had been synced
     if (out_.checkpoint_offset < 0) {
       state.start_offset = state.end_offset = bases_.empty() ? 0 : bases_[0];
+      out_.start_is_guessed = true;
     } else if (!known_.empty()) {
       SYNOD_RETURN_IF_ERROR(RemoveBelow(known_.back().base_offset));
       SYNOD_RETURN_IF_ERROR(ResumeTail(known_.back()));

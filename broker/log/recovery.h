@@ -33,6 +33,7 @@ absl::Status ChangeStoredTopic(storage::FileSystem* file_system, const std::stri
 
 struct Recovered {
   LogState state;
+  bool start_is_guessed = false;   // there was no checkpoint, so the log starts with the first file that was found
   int64_t synced_offset = 0;       // known to be on the disk; what stands behind it may only be in the page cache
   int64_t checkpoint_offset = -1;  // where the log ended when the checkpoint on the disk was written; -1: there is none
   std::optional<int64_t> purged_offset = std::nullopt;  // from its own file, which Recover does not read

@@ -14,15 +14,32 @@ namespace synod::broker::replication {
 bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in_force) {
   in_force_ = feature_in_force;
   agreed_ = {};
+  const std::optional<int64_t> erased =
+      std::exchange(has_had_state_, true) ? std::nullopt : log().start_without_checkpoint();
   // An image that is behind this replica may show the start from before a rewind.
   if (!state.start.has_value() || state.leader_epoch < log().stored_start().epoch) return true;
   agreed_ = {state.leader_epoch, *state.start};
   in_sync_ = Contains(state.isr, partition_.directory()->broker());
+  if (erased.has_value() && !MarkMissingFrom(std::max(*erased, offset()))) {
+    has_had_state_ = false;
+    return false;
+  }
   if (!pending()) return true;
   const bool at_once = state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
                        agreed_.start.deleted > log().stored_start().start.deleted ||
                        partition_.directory()->image().links().Following(partition_.topic_id()) != nullptr;
   return !at_once || Apply();
+}
+
+bool ReplicaStart::MarkMissingFrom(int64_t from) {
+  if (!Lacks(from)) return true;
+  SLOG_ERROR("{}: offsets {} to {} are missing here, although nobody has deleted them", partition_.name().ToString(),
+             from, log().start_offset() - 1);
+  ++partition_.rewrites_;
+  absl::Status status = log().LowerStart(from);
+  if (status.ok()) return true;
+  partition_.FatalUnlessShortage(std::move(status));
+  return false;
 }
 
 bool ReplicaStart::IsBehind() const {
@@ -188,20 +205,13 @@ Partition::Taken ReplicaStart::TakeLeaderStart(int64_t leader_start) {
     if (!Apply()) return Taken::kRefused;
     return log().synced_start_offset() == offset() ? Taken::kMoved : Taken::kNothing;
   }
-  // Recovery finds missing segments, unless the checkpoint is gone too or an earlier release has accepted the loss.
-  // With retention, the replica may have erased these records on a full disk, and the agreed start will pass them.
+  // An earlier release may have accepted the loss of the first segments. With retention, the replica may have erased
+  // them itself, and the agreed start will pass them.
   const TopicSettings& settings = log().settings();
   const bool expires = settings.delete_old && (settings.retention_ms >= 0 || settings.retention_bytes >= 0);
   const int64_t from = std::max(leader_start, offset());
-  if (expires || agreed_.epoch == kNoEpoch || from >= log().start_offset() || log().size_bytes() == 0)
-    return Taken::kNothing;
-  SLOG_ERROR("{}: offsets {} to {} are missing here, although nobody has deleted them", partition_.name().ToString(),
-             from, log().start_offset() - 1);
-  ++partition_.rewrites_;
-  absl::Status status = log().LowerStart(from);
-  if (status.ok()) return Taken::kMoved;
-  partition_.FatalUnlessShortage(std::move(status));
-  return Taken::kRefused;
+  if (expires || agreed_.epoch == kNoEpoch || !Lacks(from)) return Taken::kNothing;
+  return MarkMissingFrom(from) ? Taken::kMoved : Taken::kRefused;
 }
 
 }  // namespace synod::broker::replication

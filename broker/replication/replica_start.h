@@ -52,6 +52,9 @@ class ReplicaStart {
   // The log is the leader's as far as the agreed start. Otherwise it may have records that must be set aside first
   // (B28).
   bool IsLeadersLog() const { return in_sync_ || partition_.agreed_in_ == agreed_.epoch; }
+  bool Lacks(int64_t offset) const { return offset < log().start_offset() && log().size_bytes() > 0; }
+  // The records from there to the log's start become damage. False: it failed.
+  bool MarkMissingFrom(int64_t from);
   bool IsBehind() const;
   bool Apply();
   // Moves this log's start, and tells whoever cares. False: it failed.
@@ -62,6 +65,7 @@ class ReplicaStart {
 
   Partition& partition_;
   StoredStart agreed_;  // by the last state that had one
+  bool has_had_state_ = false;
   bool in_force_ = false;
   bool in_sync_ = false;  // by that state
 };

@@ -110,10 +110,28 @@ TEST_F(AgreedStartTest, AReplicaWithoutItsFirstSegmentsCopiesThemAgainBeforeItLe
 
 TEST_F(AgreedStartTest, SoDoesOneThatHasLostItsCheckpointToo) {
   Enable();
-  Create();
+  Create(/*retention_ms=*/3'600'000);
   RemoveFirstSegments(2, /*with_checkpoint=*/true);
   Restart(2);
   ExpectAllRecordsEverywhere();
+}
+
+TEST_F(AgreedStartTest, SoDoesOneWhoseLossAnEarlierReleaseHadAccepted) {
+  Enable();
+  Create();
+  ASSERT_TRUE(cluster_.Replica(2)->log()->RaiseStart(2).ok());
+  Restart(2);
+  ExpectAllRecordsEverywhere();
+}
+
+TEST_F(AgreedStartTest, ALostCheckpointAloneIsNoDamage) {
+  Enable();
+  Create(/*retention_ms=*/3'600'000);
+  ASSERT_TRUE(cluster_.Replica(2)->log()->RaiseStart(2).ok());  // as on a full disk
+  cluster_.Crash(2, sim::CrashKind::kKeepAll);
+  ASSERT_TRUE(cluster_.disk(2).Remove("/data/t-0/checkpoint").ok());
+  Restart(2);
+  EXPECT_EQ(Starts(), (std::vector<int64_t>{0, 2, 0}));
 }
 
 TEST_F(AgreedStartTest, FollowersKeepWhatTheirLeaderLacks) {
