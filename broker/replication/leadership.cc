@@ -277,6 +277,14 @@ cluster::LogPosition Leadership::PositionAt(int64_t offset, LeaderEpoch earlier)
   return {offset > std::max(epoch_start_, copied_end_) ? state_.leader_epoch : earlier, offset};
 }
 
+// An unclean election stores none. Without one, this replica would lead uncompared after a restart, also from an old
+// disk.
+bool Leadership::LacksPosition() const {
+  return state_.isr.size() == 1 && state_.unclean_epoch == state_.leader_epoch && state_.alone_at.offset == 0 &&
+         state_.eligible.empty() && assignment_.replicas.size() > 1 && assignment_.compares_logs && epoch_start_ > 0 &&
+         synced_offset_ >= epoch_start_;
+}
+
 bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
   if (wanted->isr.size() > 1) {
     wanted->alone_at = {};
@@ -287,6 +295,8 @@ bool Leadership::NoteSoleMember(cluster::PartitionState* wanted) const {
       if (id != self_ && Contains(state_.isr, id) && IsReplica(id)) wanted->eligible[id] = registration.log_dir_id;
     }
     wanted->eligible_offset = high_watermark_;
+  } else if (LacksPosition()) {
+    wanted->alone_at = PositionAt(synced_offset_, epoch_before_);
   }
   // A replica that was elected from outside the set may not have synced the records that the eligible ones have.
   const bool suffices_alone = assignment_.min_insync_replicas < 2 && synced_offset_ >= epoch_start_;
@@ -385,7 +395,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
   }
   DropSlow(leader_end, now, &wanted);
   if (!NoteSoleMember(&wanted)) return std::nullopt;
-  const bool same = wanted.isr.size() == state_.isr.size() && wanted.eligible == state_.eligible &&
+  const bool same = wanted.isr.size() == state_.isr.size() && wanted.eligible == state_.eligible && !LacksPosition() &&
                     std::is_permutation(wanted.isr.begin(), wanted.isr.end(), state_.isr.begin());
   wanted.unused = false;
   const std::optional<AgreedStart> start = NextStart(now);

@@ -182,6 +182,7 @@ class Leadership {
   bool IsSlower(BrokerId id) const { return Contains(assignment_.slow, id) && !Contains(assignment_.slow, self_); }
   // Removes slow replicas from `wanted`, as long as min.insync.replicas stay.
   void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
+  bool LacksPosition() const;
   // Sets `alone_at` and `eligible` of `wanted`. False: not yet, because records that an earlier leader committed may
   // not be synced.
   bool NoteSoleMember(cluster::PartitionState* wanted) const;

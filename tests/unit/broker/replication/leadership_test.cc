@@ -92,6 +92,19 @@ TEST_F(LeadershipTest, B26RemovingTheLastFollowerRecordsAPositionAboveAllThatItW
   EXPECT_EQ(leadership.BeginChange(120, At(2))->alone_at, cluster::LogPosition());
 }
 
+TEST_F(LeadershipTest, B26AnUncleanLeaderStoresItsPositionOnceItIsSynced) {
+  assignment_.compares_logs = true;
+  cluster::PartitionState state = Lead({kLeader}).state();
+  state.unclean_epoch = state.leader_epoch;
+  Leadership leadership(kLeader, {.state = state, .epoch_start = 100, .now = At(0), .last_epoch = LeaderEpoch(3)},
+                        assignment_);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
+  leadership.OnSynced(100);
+  EXPECT_EQ(leadership.BeginChange(100, At(1)).value_or(state).alone_at, (cluster::LogPosition{LeaderEpoch(3), 100}));
+  leadership.OnChangeDone(7, 8);
+  EXPECT_FALSE(leadership.WantsChange(100, At(2)));
+}
+
 TEST_F(LeadershipTest, B26NothingIsCommittedWhileThePositionZeroIsOnItsWay) {
   assignment_.compares_logs = true;
   assignment_.leaving = {kN};
