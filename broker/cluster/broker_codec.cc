@@ -1,4 +1,4 @@
-// The registration of a broker. znode_codec.h declares these functions.
+// The registration of a broker, and what remains known of it. znode_codec.h declares these functions.
 #include <algorithm>
 #include <utility>
 
@@ -47,15 +47,22 @@ absl::Status ReadLocation(const Parsed& json, bool named_by_protocol, BrokerInfo
   return absl::OkStatus();
 }
 
-// A broker works without it, so invalid members are ignored.
-ExpiryReport ReadExpiryReport(const Parsed& json) {
-  constexpr int64_t kMaxMinutes = int64_t{1} << 44;
-  ExpiryReport report;
+constexpr int64_t kMaxMinutes = int64_t{1} << 44;
+
+// A broker works without the members about expiry, so invalid ones are ignored.
+std::map<std::string, std::string> ReadExpiryDefaults(const Parsed& json) {
+  std::map<std::string, std::string> texts;
   if (const Parsed* const defaults = Member(json, "expiry_defaults"); defaults != nullptr && defaults->is_object()) {
     for (const auto& item : defaults->items()) {
-      if (item.value().is_string()) report.defaults[item.key()] = item.value().get<std::string>();
+      if (item.value().is_string()) texts[item.key()] = item.value().get<std::string>();
     }
   }
+  return texts;
+}
+
+ExpiryReport ReadExpiryReport(const Parsed& json) {
+  const Parsed* const disputed = Member(json, "time_disputed");
+  ExpiryReport report{.defaults = ReadExpiryDefaults(json), .disputed = disputed != nullptr && *disputed == true};
   if (const Parsed* const clocks = Member(json, "wrong_clocks"); clocks != nullptr && clocks->is_object()) {
     for (const auto& item : clocks->items()) {
       if (int64_t minutes = 0; ToInteger(item.value(), &minutes))
@@ -94,6 +101,7 @@ std::string EncodeBroker(const BrokerInfo& broker, int64_t timestamp_ms) {
   if (broker.disks != DiskReport()) json["disks"] = EncodeDiskReport(broker.disks);
   if (!broker.expiry.defaults.empty()) json["expiry_defaults"] = broker.expiry.defaults;
   if (!broker.expiry.clocks.empty()) json["wrong_clocks"] = broker.expiry.clocks;
+  if (broker.expiry.disputed) json["time_disputed"] = true;
   return Text(json);
 }
 
@@ -124,6 +132,32 @@ absl::StatusOr<BrokerInfo> DecodeBrokerLocation(std::string_view data) {
 std::string AddressOf(const Endpoint& endpoint) {
   const bool colons = absl::StrContains(endpoint.host, ':');
   return absl::StrCat(colons ? "[" : "", endpoint.host, colons ? "]" : "", ":", endpoint.port);
+}
+
+std::string EncodeKnownBroker(const KnownBroker& broker) {
+  Json json = {{"version", 1}, {"rack", broker.rack}};
+  if (!broker.features.empty()) json["supported_features"] = broker.features;
+  if (!broker.expiry.file_defaults.empty()) json["expiry_defaults"] = broker.expiry.file_defaults;
+  if (broker.expiry.behind_minutes > 0) {
+    json["behind_minutes"] = broker.expiry.behind_minutes;
+    json["behind_until_ms"] = broker.expiry.behind_until_ms;
+  }
+  return Text(json);
+}
+
+absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data) {
+  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
+  KnownBroker broker;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));
+  broker.features = ReadNames(json, "supported_features");
+  broker.expiry.file_defaults = ReadExpiryDefaults(json);
+  int64_t minutes = 0, until_ms = 0;
+  if (ReadNumber(json, "behind_minutes", &minutes).ok() && ReadNumber(json, "behind_until_ms", &until_ms).ok() &&
+      minutes > 0) {
+    broker.expiry.behind_minutes = std::min(minutes, kMaxMinutes);
+    broker.expiry.behind_until_ms = until_ms;
+  }
+  return broker;
 }
 
 }  // namespace synod::broker::cluster

@@ -52,10 +52,20 @@ struct DiskReport {
 // of the coordinator, or kOwnClock.
 using WrongClocks = std::map<std::string, int64_t>;
 
+// What must be known about expiry also while the broker is down. It is stored in its KnownBroker.
+struct ExpiryHistory {
+  std::map<std::string, std::string> file_defaults = {};  // ExpiryReport::defaults without dynamic settings
+  // A coordinator's clock was this far behind, so znodes from before that time may be younger than they seem.
+  int64_t behind_minutes = 0;
+  int64_t behind_until_ms = 0;  // INT64_MAX: it still is
+  bool operator==(const ExpiryHistory&) const = default;
+};
+
 // See expiry_report.h.
 struct ExpiryReport {
   std::map<std::string, std::string> defaults;  // by the broker's keys; empty: it is of release 0.5 or earlier
   WrongClocks clocks = {};
+  bool disputed = false;  // no majority of the clocks has confirmed a time
   bool operator==(const ExpiryReport&) const = default;
 };
 
@@ -78,6 +88,7 @@ struct BrokerInfo {
 struct KnownBroker {
   std::string rack;  // empty: none
   Features features = {};
+  ExpiryHistory expiry = {};
   bool operator==(const KnownBroker&) const = default;
 };
 

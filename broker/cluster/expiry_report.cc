@@ -64,13 +64,24 @@ void KeepWhatItKeeps(const Texts& defaults, const Texts& own, TopicSettings* set
   if (settings->compact && !absl::StrContains(policy->second, "compact")) settings->min_compaction_lag_ms = INT64_MAX;
 }
 
-absl::Duration OffsetsRetention(const ClusterImage& image, const BrokerOptions& options) {
+bool TimeIsDisputed(const ClusterImage& image) {
+  return std::ranges::any_of(image.brokers(), [](const auto& broker) { return broker.second.expiry.disputed; });
+}
+
+int64_t OffsetsExpiredUpTo(const ClusterImage& image, const BrokerOptions& options, int64_t now_ms) {
+  if (TimeIsDisputed(image)) return INT64_MIN;
   absl::Duration longest = options.offsets_retention;
   for (const auto& [id, broker] : image.brokers()) {
     const int64_t minutes = DefaultNumber(broker.expiry.defaults, kOffsetsKey).value_or(0);
     if (id != options.id) longest = std::max(longest, absl::Minutes(std::min<int64_t>(minutes, INT32_MAX)));
   }
-  return longest;
+  const int64_t expired_ms = now_ms - absl::ToInt64Milliseconds(longest);
+  int64_t behind_minutes = 0;
+  for (const auto& [id, known] : image.known_brokers()) {
+    if (known.expiry.behind_until_ms > expired_ms)
+      behind_minutes = std::max(behind_minutes, known.expiry.behind_minutes);
+  }
+  return expired_ms - absl::ToInt64Milliseconds(absl::Minutes(behind_minutes));
 }
 
 std::string DescribeClockError(int64_t minutes) {
@@ -83,6 +94,13 @@ std::vector<std::string> WrongClockWarnings(const std::map<int32_t, ExpiryReport
     for (const auto& [whose, minutes] : report.clocks) {
       const bool own = whose == kOwnClock;
       const std::string server = own ? absl::StrCat("broker ", id) : "coordinator " + whose;
+      if (report.disputed) {
+        // It sorts first.
+        by_server.emplace(
+            "", absl::StrCat("Nothing expires, because the clocks disagree and no majority decides: that of ", server,
+                             " is ", DescribeClockError(minutes), " the latest one that broker ", id, " sees."));
+        continue;
+      }
       by_server.emplace(server,
                         absl::StrCat("The clock of ", server, " is ", DescribeClockError(minutes),
                                      own ? " the cluster's time" : absl::StrCat(" the time of broker ", id), "."));

@@ -25,8 +25,13 @@ std::map<std::string, std::string> ExpiryDefaults(const TopicSettings& topic, co
 void KeepWhatItKeeps(const std::map<std::string, std::string>& defaults, const std::map<std::string, std::string>& own,
                      TopicSettings* settings);
 
-// The longest offsets.retention.minutes of the running brokers, because any of them may coordinate a group.
-absl::Duration OffsetsRetention(const ClusterImage& image, const BrokerOptions& options);
+// Nothing may expire, because a running broker has clocks that disagree and no majority among them.
+bool TimeIsDisputed(const ClusterImage& image);
+
+// Offsets that were committed up to this time have expired. The longest offsets.retention.minutes of the running
+// brokers counts, because any of them may coordinate a group. The stored time of a commit is a coordinator's, so the
+// error of one that was behind is added.
+int64_t OffsetsExpiredUpTo(const ClusterImage& image, const BrokerOptions& options, int64_t now_ms);
 
 // "192h ahead of", "5m behind".
 std::string DescribeClockError(int64_t minutes);

@@ -249,12 +249,27 @@ TopicSettings TopicConfig::Settings(const std::string& topic) const {
 
 ConfigText TopicConfig::ExpiryDefaults() const { return cluster::ExpiryDefaults(SettingsWith({}), *options_); }
 
+ConfigText TopicConfig::FileExpiryDefaults() const {
+  const ClusterImage empty;
+  return TopicConfig(options_, &empty).ExpiryDefaults();
+}
+
 TopicConfig::OtherDefaults TopicConfig::OtherExpiryDefaults() const {
   const ConfigText own = ExpiryDefaults();
-  OtherDefaults others;
+  OtherDefaults others{.running = {}, .stopped = {}, .time_is_disputed = TimeIsDisputed(*image_)};
+  for (const auto& [id, known] : image_->known_brokers()) {
+    if (id == options_->id || image_->broker(id) != nullptr || known.expiry.file_defaults.empty()) continue;
+    ConfigText defaults = known.expiry.file_defaults;
+    for (const std::string& entity : {std::string(kAllBrokersEntity), absl::StrCat(id.value())}) {
+      for (const auto& [key, value] : image_->broker_config(entity)) {
+        if (defaults.contains(key)) defaults[key] = value;
+      }
+    }
+    if (defaults != own) others.stopped[id] = std::move(defaults);
+  }
   for (const auto& [id, broker] : image_->brokers()) {
-    if (id != options_->id && !broker.expiry.defaults.empty() && broker.expiry.defaults != own)
-      others[id] = broker.expiry.defaults;
+    const bool differs = !broker.expiry.defaults.empty() && broker.expiry.defaults != own;
+    if (id != options_->id && (differs || !others.stopped.empty())) others.running[id] = broker.expiry.defaults;
   }
   return others;
 }
@@ -263,9 +278,23 @@ TopicSettings TopicConfig::LenientSettings(const std::string& topic, const Other
   const ConfigText own = FromStoredConfig(image_->topic_config(topic));
   TopicSettings settings = SettingsWith(own);
   const TopicInfo* const info = image_->topic(topic);
-  for (const auto& other : others) {
-    const auto has_it = [&other](const PartitionInfo& partition) { return Contains(partition.replicas, other.first); };
-    if (info != nullptr && std::ranges::any_of(info->partitions, has_it)) KeepWhatItKeeps(other.second, own, &settings);
+  const auto apply = [&](const std::map<BrokerId, ConfigText>& brokers) {
+    bool any = false;
+    for (const auto& other : brokers) {
+      const auto has_it = [&other](const PartitionInfo& partition) {
+        return Contains(partition.replicas, other.first);
+      };
+      if (info == nullptr || std::ranges::none_of(info->partitions, has_it)) continue;
+      KeepWhatItKeeps(other.second, own, &settings);
+      any = true;
+    }
+    return any;
+  };
+  if (!apply(others.running)) apply(others.stopped);
+  if (others.time_is_disputed) {
+    settings.retention_ms = -1;
+    settings.min_compaction_lag_ms = INT64_MAX;
+    settings.producer_id_expiration_ms = INT64_MAX / 2;
   }
   return settings;
 }

@@ -68,12 +68,19 @@ class TopicConfig {
   // Of a topic, which need not exist: then those it would have. A value in the image that is none (written by others)
   // is passed over. Ask again when ImageDelta::topic_configs names the topic, or with ImageDelta::broker_configs.
   TopicSettings Settings(const std::string& topic) const;
-  // For this broker's registration.
+  // For this broker's registration, and for its ExpiryHistory.
   ConfigText ExpiryDefaults() const;
-  // The running brokers whose defaults differ from those, with theirs.
-  using OtherDefaults = std::map<BrokerId, ConfigText>;
+  ConfigText FileExpiryDefaults() const;
+  // What the other brokers add to this one's settings. It is empty while all agree.
+  struct OtherDefaults {
+    std::map<BrokerId, ConfigText> running;  // those with other defaults; all of them if `stopped` has any
+    std::map<BrokerId, ConfigText> stopped;  // those with other defaults
+    bool time_is_disputed = false;
+    bool operator==(const OtherDefaults&) const = default;
+  };
   OtherDefaults OtherExpiryDefaults() const;
-  // Settings for deleting records: the most lenient default among the brokers of the topic's replicas counts (B43).
+  // Settings for deleting records: the most lenient default among the running brokers of the topic's replicas counts,
+  // and among the stopped ones if no other runs (B43).
   TopicSettings LenientSettings(const std::string& topic, const OtherDefaults& others) const;
   // Settings with other settings of its own than the image has.
   TopicSettings SettingsWith(const ConfigText& own) const;

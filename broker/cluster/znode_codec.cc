@@ -321,20 +321,6 @@ absl::StatusOr<GroupSlot> DecodeGroupSlot(std::string_view data, int32_t version
   return slot;
 }
 
-std::string EncodeKnownBroker(const KnownBroker& broker) {
-  Json json = {{"version", 1}, {"rack", broker.rack}};
-  if (!broker.features.empty()) json["supported_features"] = broker.features;
-  return Text(json);
-}
-
-absl::StatusOr<KnownBroker> DecodeKnownBroker(std::string_view data) {
-  SYNOD_ASSIGN_OR_RETURN(const Parsed json, ParseObject(data));
-  KnownBroker broker;
-  SYNOD_RETURN_IF_ERROR(ReadText(json, "rack", &broker.rack));
-  broker.features = ReadNames(json, "supported_features");
-  return broker;
-}
-
 std::string EncodeQuarantineReport(const QuarantineReport& report) {
   Json partitions = Json::array();
   for (const auto& [index, log] : report.partitions) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/cluster/expiry_report.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/kept_offsets.h"
 #include "broker/cluster/link_image.h"
@@ -180,9 +181,10 @@ void TopicDeletion::ExpireTombstones() {
   for (const auto& [key, report] : image_->quarantine_reports()) reported.insert(key.second);
   const int64_t now_ms = clock_->WallMillis();
   const int64_t expired_ms = now_ms - absl::ToInt64Milliseconds(kTombstoneLifetime);
+  const bool disputed = cluster::TimeIsDisputed(*image_);
   std::vector<Write> writes;
   for (const auto& [id, tombstone] : image_->tombstones()) {
-    if (writes.size() == kMaxWrites) break;
+    if (writes.size() == kMaxWrites || disputed) break;
     const std::optional<cluster::KeptTopic>& kept = tombstone.kept;
     if (tombstone.deleted_ms < expired_ms && !reported.contains(id)) {
       writes.push_back(Write::DeleteTree(cluster::TombstonePath(id)));

@@ -14,6 +14,8 @@ constexpr absl::Duration kJumpCheckInterval = absl::Seconds(1);
 // Later answers say too little about when they were given, as after a pause of this process.
 constexpr absl::Duration kLongestReading = absl::Seconds(10);
 constexpr int64_t kMinuteMs = 60'000;
+// A clock that was behind this long ago no longer adds to the error of a new one.
+constexpr int64_t kHistoryMs = kMinuteMs * 60 * 24 * 365;
 
 bool ClocksAgree(int64_t a_ms, int64_t b_ms) {
   return std::abs(a_ms - b_ms) < absl::ToInt64Milliseconds(ClusterClock::kTolerance);
@@ -43,7 +45,8 @@ void ClusterClock::Start() { Tick(); }
 void ClusterClock::Tick() {
   parts_.loop->PostAfter(kJumpCheckInterval, scope_.Bind([this] { Tick(); }));
   const absl::Duration now = Monotonic();
-  if (reading_ || (now - read_at_ < kReadInterval && ClocksAgree(HostBase(), host_when_read_))) return;
+  if (reading_) return;
+  if (now - read_at_ < kReadInterval && ClocksAgree(HostBase(), host_when_read_)) return Vote();
   reading_ = true;
   parts_.read(scope_.Bind([this, now](std::vector<CoordinatorTime> times) { OnRead(now, std::move(times)); }));
 }
@@ -62,45 +65,79 @@ void ClusterClock::OnRead(absl::Duration asked_at, std::vector<CoordinatorTime> 
 }
 
 void ClusterClock::OnBrokers(const cluster::ClusterImage& image, BrokerId self) {
-  peers_.clear();
+  const auto known = image.known_brokers().find(self);
+  const bool first = !std::exchange(has_image_, true);
+  if (first && known != image.known_brokers().end()) {
+    history_.behind_minutes = std::max(history_.behind_minutes, known->second.expiry.behind_minutes);
+    history_.behind_until_ms = std::max(history_.behind_until_ms, known->second.expiry.behind_until_ms);
+  }
+  std::vector<cluster::WrongClocks> peers;
   for (const auto& [id, broker] : image.brokers()) {
     // A broker of an earlier release reports nothing, whatever it sees.
-    if (id != self && !broker.expiry.defaults.empty()) peers_.push_back(broker.expiry.clocks);
+    if (id != self && !broker.expiry.defaults.empty()) peers.push_back(broker.expiry.clocks);
   }
-  if (has_voted_ && !confirmed_) Vote();
+  if (peers != peers_) {
+    peers_ = std::move(peers);
+    changed_at_ = Monotonic();
+    if (!MajorityOf(CoordinatorClocks()).has_value()) read_at_ = -absl::InfiniteDuration();
+  }
+  if (first) confirmed_ = false;  // the first vote knew no other broker
+  if (has_voted_) Vote();
 }
 
-// The coordinators vote first, because one of them may share this host's clock. More voters join while there is no
-// majority: this host, then the time that was last confirmed, or else the other brokers.
-std::optional<int64_t> ClusterClock::Winner() {
+std::vector<int64_t> ClusterClock::CoordinatorClocks() const {
   std::vector<int64_t> clocks;
-  clocks.reserve(coordinators_.size() + peers_.size() + 2);
+  clocks.reserve(coordinators_.size());
   for (const CoordinatorTime& coordinator : coordinators_) clocks.push_back(coordinator.time_ms);
-  std::optional<int64_t> winner = MajorityOf(clocks);
-  clocks.push_back(host_when_read_);
-  if (!winner.has_value()) winner = MajorityOf(clocks);
-  confirmed_ |= winner.has_value();
-  if (winner.has_value() || coordinators_.empty()) return winner;
-  if (confirmed_) {
-    clocks.insert(clocks.begin(), base_);
-    return MajorityOf(clocks);
-  }
-  // Each has said how far that coordinator is from the time that it uses.
-  const CoordinatorTime& first = coordinators_.front();
+  return clocks;
+}
+
+// A coordinator and a broker may share a host, and so a wrong clock. The two kinds are therefore never counted
+// together: the coordinators' majority decides, or else the brokers', or else all must agree.
+std::optional<int64_t> ClusterClock::Winner() const {
+  const std::vector<int64_t> coordinators = CoordinatorClocks();
+  if (coordinators.empty()) return std::nullopt;
+  if (const std::optional<int64_t> majority = MajorityOf(coordinators)) return majority;
+  // Each has said how far that coordinator and its own host are from the time that it uses.
+  std::vector<int64_t> brokers = {host_when_read_};
   for (const cluster::WrongClocks& peer : peers_) {
-    const auto off = peer.find(first.address);
-    clocks.push_back(first.time_ms - (off == peer.end() ? 0 : off->second * kMinuteMs));
+    const auto off = [&peer](const std::string& whose) {
+      return peer.contains(whose) ? peer.at(whose) * kMinuteMs : 0;
+    };
+    brokers.push_back(coordinators.front() - off(coordinators_.front().address) + off(cluster::kOwnClock));
   }
-  return MajorityOf(clocks);
+  const auto as_here = [this](int64_t clock) { return ClocksAgree(clock, host_when_read_); };
+  const bool unanimous = std::ranges::all_of(coordinators, as_here) && std::ranges::all_of(brokers, as_here);
+  if (unanimous && (!confirmed_ || peers_.empty() || as_here(base_))) return host_when_read_;
+  // A report from before a jump of that coordinator would vote for a time that nobody has.
+  if (Monotonic() - changed_at_ < kReportsSettle) return std::nullopt;
+  return MajorityOf(brokers);
 }
 
 void ClusterClock::Vote() {
-  if (const std::optional<int64_t> winner = Winner())
-    base_ = ClocksAgree(*winner, host_when_read_) ? host_when_read_ : *winner;
-  Report();
+  const std::optional<int64_t> winner = Winner();
+  confirmed_ |= winner.has_value();
+  if (winner.has_value()) base_ = ClocksAgree(*winner, host_when_read_) ? host_when_read_ : *winner;
+  const bool undecided = !confirmed_ && !coordinators_.empty();
+  if (undecided) base_ = std::max(host_when_read_, std::ranges::max(CoordinatorClocks()));
+  Report(undecided || (disputed_ && !confirmed_));
 }
 
-void ClusterClock::Report() {
+cluster::ExpiryHistory ClusterClock::NextHistory(const cluster::WrongClocks& report) const {
+  int64_t behind = 0;
+  for (const auto& [whose, minutes] : report) behind = std::max(behind, whose == cluster::kOwnClock ? 0 : -minutes);
+  cluster::ExpiryHistory next = history_;
+  if (behind > 0) {
+    const bool recent = next.behind_until_ms > WallMillis() - kHistoryMs;
+    next.behind_minutes = std::max(behind, recent ? next.behind_minutes : 0);
+    next.behind_until_ms = INT64_MAX;
+  } else if (next.behind_until_ms == INT64_MAX) {
+    next.behind_until_ms = WallMillis();
+  }
+  return next;
+}
+
+void ClusterClock::Report(bool disputed) {
   cluster::WrongClocks report;
   const auto check = [&](const std::string& whose, int64_t base) {
     const int64_t off = base - base_;
@@ -112,9 +149,16 @@ void ClusterClock::Report() {
   };
   check(cluster::kOwnClock, host_when_read_);
   for (const CoordinatorTime& coordinator : coordinators_) check(coordinator.address, coordinator.time_ms);
-  if (report == report_) return;
+  // While the time is disputed, a coordinator may only seem to be behind.
+  const cluster::ExpiryHistory history = disputed ? history_ : NextHistory(report);
+  const bool new_history = std::exchange(history_, history) != history;
+  if (report == report_ && disputed == disputed_) return new_history ? parts_.on_report() : void();
   report_ = std::move(report);
-  if (report_.empty()) SLOG_INFO("the clocks of this broker and of the coordinators agree again");
+  disputed_ = disputed;
+  changed_at_ = Monotonic();
+  if (disputed)
+    SLOG_WARN("the clocks of the brokers and the coordinators disagree, so nothing expires until a majority decides");
+  if (report_.empty() && !disputed) SLOG_INFO("the clocks of this broker and of the coordinators agree again");
   for (const auto& [whose, minutes] : report_) {
     SLOG_WARN("the clock of {} is {} the time by which this broker expires data; correct the wrong clock",
               whose == cluster::kOwnClock ? "this host" : "coordinator " + whose, cluster::DescribeClockError(minutes));

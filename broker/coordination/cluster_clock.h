@@ -30,6 +30,8 @@ class ClusterClock final : public Clock {
   // Clocks that differ by less agree, as for backups (P8).
   static constexpr absl::Duration kTolerance = absl::Minutes(1);
   static constexpr absl::Duration kReadInterval = absl::Seconds(30);
+  // The other brokers' reports vote once nothing has changed for this long. Each change makes them read again.
+  static constexpr absl::Duration kReportsSettle = absl::Seconds(5);
 
   using Done = absl::AnyInvocable<void(std::vector<CoordinatorTime>)>;
   // The pointers outlive the object.
@@ -38,7 +40,7 @@ class ClusterClock final : public Clock {
     Executor* loop = nullptr;
     // Asks all coordinators, and calls `Done` on the loop with the times of those that answered.
     std::function<void(Done)> read;
-    std::function<void()> on_report;  // report() has changed
+    std::function<void()> on_report;  // report(), disputed() or history() has changed
   };
   explicit ClusterClock(Parts parts);
 
@@ -49,9 +51,14 @@ class ClusterClock final : public Clock {
   void Start();
   // The first reading has ended. Nothing may expire before that.
   bool has_voted() const { return has_voted_; }
-  // The other brokers break a tie between this host and a single coordinator. Call it before anything acts on `image`.
+  // The brokers vote if the coordinators have no majority. Call it before anything acts on `image`.
   void OnBrokers(const cluster::ClusterImage& image, BrokerId self);
   const cluster::WrongClocks& report() const { return report_; }
+  // The clocks disagree, and none was ever confirmed. The latest one is used, so that nothing is stamped too early,
+  // and nothing may expire.
+  bool disputed() const { return disputed_; }
+  // Without the defaults.
+  const cluster::ExpiryHistory& history() const { return history_; }
 
  private:
   // Each clock is kept as its distance from the monotonic clock, in milliseconds.
@@ -60,19 +67,25 @@ class ClusterClock final : public Clock {
   void Tick();
   void OnRead(absl::Duration asked_at, std::vector<CoordinatorTime> times);
   void Vote();
-  std::optional<int64_t> Winner();
-  void Report();
+  std::vector<int64_t> CoordinatorClocks() const;
+  std::optional<int64_t> Winner() const;
+  void Report(bool disputed);
+  cluster::ExpiryHistory NextHistory(const cluster::WrongClocks& report) const;
 
   const Parts parts_;
   std::atomic<int64_t> base_;
-  bool confirmed_ = false;  // by this broker's own readings
+  bool confirmed_ = false;  // a vote has had a winner
+  bool disputed_ = false;
+  bool has_image_ = false;
   bool has_voted_ = false;
   bool reading_ = false;
   absl::Duration read_at_ = -absl::InfiniteDuration();
+  absl::Duration changed_at_ = Monotonic();  // this broker's report, or another's
   int64_t host_when_read_ = 0;
   std::vector<CoordinatorTime> coordinators_;
   std::vector<cluster::WrongClocks> peers_;
   cluster::WrongClocks report_;
+  cluster::ExpiryHistory history_;
   TaskScope scope_;
 };
 

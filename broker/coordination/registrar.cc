@@ -46,6 +46,13 @@ void Registrar::After(absl::Duration delay, void (Registrar::*step)()) {
 
 std::string Registrar::Content() const { return cluster::EncodeBroker(options_.broker, clock_->WallMillis()); }
 
+Write Registrar::KnownBrokerWrite() const {
+  const cluster::KnownBroker known{options_.broker.rack, options_.broker.features, options_.expiry_history};
+  Write write = Write::Put(cluster::KnownBrokerPath(options_.broker.id), cluster::EncodeKnownBroker(known));
+  write.make_parents = true;
+  return write;
+}
+
 // ---- registering ----
 
 void Registrar::Start() { Begin(); }
@@ -109,9 +116,8 @@ void Registrar::Create(std::optional<int32_t> stale_version) {
   create.ephemeral = true;
   create.make_parents = true;
   writes.push_back(std::move(create));
-  writes.push_back(Write::Put(cluster::KnownBrokerPath(options_.broker.id),
-                              cluster::EncodeKnownBroker({options_.broker.rack, options_.broker.features})));
-  writes.back().make_parents = true;
+  written_history_ = options_.expiry_history;
+  writes.push_back(KnownBrokerWrite());
   store_->Commit(std::move(writes),
                  IfCurrent<cluster::WriteOutcome>([this](const cluster::WriteOutcome& outcome) { Created(outcome); }));
 }
@@ -160,22 +166,28 @@ void Registrar::SetDisks(const cluster::DiskReport& report) {
   Rewrite();
 }
 
-void Registrar::SetExpiry(const cluster::ExpiryReport& report) {
+void Registrar::SetExpiry(const cluster::ExpiryReport& report, const cluster::ExpiryHistory& history) {
   options_.broker.expiry = report;
+  options_.expiry_history = history;
   Rewrite();
 }
 
 void Registrar::Rewrite() {
-  if (!registration_.has_value() || rewriting_ || written_ == options_.broker) return;
+  const bool new_history = written_history_ != options_.expiry_history;
+  if (!registration_.has_value() || rewriting_ || (written_ == options_.broker && !new_history)) return;
   if (suspended_) return After(kRetry, &Registrar::Rewrite);
   rewriting_ = true;
-  store_->Commit({Write::Set(path_, Content(), version_)},
-                 IfCurrent<cluster::WriteOutcome>([this, sent = options_.broker](const cluster::WriteOutcome& outcome) {
+  std::vector<Write> writes = {Write::Set(path_, Content(), version_)};
+  if (new_history) writes.push_back(KnownBrokerWrite());
+  store_->Commit(std::move(writes),
+                 IfCurrent<cluster::WriteOutcome>([this, sent = options_.broker, history = options_.expiry_history](
+                                                      const cluster::WriteOutcome& outcome) {
                    rewriting_ = false;
                    switch (outcome.result) {
                      case WriteResult::kDone:
                        version_ = outcome.versions[0];
                        written_ = sent;
+                       written_history_ = history;
                        return Rewrite();
                      case WriteResult::kNotDone:
                        return After(kRetry, &Registrar::Rewrite);

@@ -20,6 +20,7 @@ struct RegistrarOptions {
   // What is registered. registration.log_dir_id is that of the log directory; czxid is given here. With `leaving` set
   // it is registered as leaving from the start.
   cluster::BrokerInfo broker;
+  cluster::ExpiryHistory expiry_history = {};
   // How long another broker under this id may be the remains of a dead one: at least as long as a session of any broker
   // may last without its owner.
   absl::Duration stranger_wait = absl::Seconds(30);
@@ -51,7 +52,7 @@ class Registrar {
   void Leave();
   // Publishes the report in this and later registrations.
   void SetDisks(const cluster::DiskReport& report);
-  void SetExpiry(const cluster::ExpiryReport& report);
+  void SetExpiry(const cluster::ExpiryReport& report, const cluster::ExpiryHistory& history);
 
   // nullopt: not registered now, as far as is known.
   const std::optional<Registration>& registration() const { return registration_; }
@@ -74,6 +75,7 @@ class Registrar {
   void Rewrite();
   void After(absl::Duration delay, void (Registrar::*step)());
   std::string Content() const;
+  cluster::Write KnownBrokerWrite() const;
   // `step`, unless another attempt began or this object is gone by then.
   template <typename Argument, typename Step>
   auto IfCurrent(Step step);
@@ -88,6 +90,7 @@ class Registrar {
   std::optional<Stranger> stranger_;
   int32_t version_ = 0;          // of the node, while registered
   cluster::BrokerInfo written_;  // what the znode holds, while registered
+  cluster::ExpiryHistory written_history_;
   bool rewriting_ = false;
   bool suspended_ = false;  // /cluster/id is lost
   uint64_t attempt_ = 0;    // answers to earlier ones are void

@@ -448,8 +448,7 @@ void LiveGroup::LookAtTopics() {
 
 void LiveGroup::Expire() {
   if (standing_ != Standing::kGood || open_writes_ > 0 || !exists() || !offsets_.pending().empty()) return;
-  const int64_t retention_ms = absl::ToInt64Milliseconds(cluster::OffsetsRetention(*world_->image, *world_->options));
-  const int64_t expired_ms = world_->clock->WallMillis() - retention_ms;
+  const int64_t expired_ms = cluster::OffsetsExpiredUpTo(*world_->image, *world_->options, world_->clock->WallMillis());
   if (share_) {
     if (member_count() == 0 && share_->empty_since_ms() <= expired_ms) Delete([](ErrorCode) {});
     return;

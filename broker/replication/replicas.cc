@@ -124,7 +124,8 @@ void Replicas::OnRegistered(const Registration& registration) {
 void Replicas::OnImage(const cluster::ImageDelta& delta) {
   if (closed_) return;
   progress_.OnImage();
-  const bool new_defaults = (delta.broker_configs || !delta.brokers.empty()) && hosted_.UpdateOtherDefaults();
+  const bool new_defaults =
+      (delta.broker_configs || delta.features || !delta.brokers.empty()) && hosted_.UpdateOtherDefaults();
   if (!progress_.complete()) {
     complete_ = false;
   } else if (!complete_) {

@@ -25,17 +25,22 @@ class ExpiryReporter {
     const coordination::EnsembleOptions* ensemble = nullptr;
     const BrokerOptions* options = nullptr;
     const cluster::ClusterImage* image = nullptr;
-    std::function<void()> on_change;  // Report() may have changed
+    std::function<void()> on_change;  // Report() or History() may have changed
   };
   explicit ExpiryReporter(Parts parts) : parts_(std::move(parts)) {}
 
   coordination::ClusterClock* clock() { return &clock_; }
   cluster::ExpiryReport Report() const {
-    return {cluster::TopicConfig(parts_.options, parts_.image).ExpiryDefaults(), clock_.report()};
+    return {cluster::TopicConfig(parts_.options, parts_.image).ExpiryDefaults(), clock_.report(), clock_.disputed()};
+  }
+  cluster::ExpiryHistory History() const {
+    cluster::ExpiryHistory history = clock_.history();
+    history.file_defaults = cluster::TopicConfig(parts_.options, parts_.image).FileExpiryDefaults();
+    return history;
   }
   // Call it before anything else acts on the image.
   void OnImage(const cluster::ImageDelta& delta) {
-    if (!delta.brokers.empty()) clock_.OnBrokers(*parts_.image, parts_.options->id);
+    if (!std::exchange(has_image_, true) || !delta.brokers.empty()) clock_.OnBrokers(*parts_.image, parts_.options->id);
     if (delta.broker_configs) parts_.on_change();
   }
 
@@ -49,6 +54,7 @@ class ExpiryReporter {
   }
 
   const Parts parts_;
+  bool has_image_ = false;
   coordination::ClusterClock clock_{
       {parts_.host, parts_.loop, [this](auto done) { Read(std::move(done)); }, parts_.on_change}};
 };

@@ -127,7 +127,7 @@ struct Server::Impl {
   std::unique_ptr<AuditLog> audit;  // null while auditing is off
   cluster::ClusterImage image;
   ExpiryReporter expiry{{&clock, &loop, &worker, &ensemble_access.options, &options, &image, [this] {
-                           if (registrar != nullptr) registrar->SetExpiry(expiry.Report());
+                           if (registrar != nullptr) registrar->SetExpiry(expiry.Report(), expiry.History());
                          }}};
   std::unique_ptr<coordination::Ensemble> ensemble;
   std::unique_ptr<replication::RollbackGuard> rollback_guard;
@@ -328,7 +328,7 @@ absl::Status Server::Impl::Listen() {
 }
 
 absl::Status Server::Impl::Register() {
-  coordination::RegistrarOptions how;
+  coordination::RegistrarOptions how{.broker = {}, .expiry_history = expiry.History()};
   how.broker.id = options.id;
   how.broker.registration.log_dir_id = volumes.directories()->identity().storage_id;
   how.broker.disks = node->disk_report();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/expiry_report.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/slots/slot_lookup.h"
@@ -226,6 +227,7 @@ void Coordinator::Delete(Slot* slot, LiveId* id) {
 }
 
 void Coordinator::Expire() {
+  if (cluster::TimeIsDisputed(*parts_.image)) return;
   const int64_t idle_since_ms =
       parts_.clock->WallMillis() - absl::ToInt64Milliseconds(parts_.options->transactional_id_expiration);
   for (Slot& slot : slots_) {

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "broker/cluster/expiry_report.h"
 #include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
@@ -319,6 +320,7 @@ absl::Status Quarantine::AddTruncated(const Truncated& entry, const Log& summary
 }
 
 absl::Status Quarantine::EraseExpired(absl::Duration retention) {
+  if (cluster::TimeIsDisputed(*parts_.image)) return absl::OkStatus();
   const int64_t now_ms = parts_.clock->WallMillis();
   for (auto next = truncated_.begin(); next != truncated_.end();) {
     const auto [key, time_ms] = *next++;

@@ -295,13 +295,15 @@ class Cluster {
       RemoveTopic();
   }
 
-  // B43. The others keep running, because only the defaults of running brokers count.
+  // B43. For a time it is the only one that runs.
   void MisconfigureOneBroker() {
     ++counts_["wrong default retentions"];
     SimBroker& broker = *brokers_[random_.Below(brokers_.size())];
-    broker.Crash(CrashKind::kKeepAll);
+    for (const auto& each : brokers_) each->Crash(CrashKind::kKeepAll);
     broker.SetTopicDefault("retention.ms", "1");
     broker.Start();
+    loop_.StepUntil(absl::Milliseconds(random_.Below(2500)), nullptr);
+    for (const auto& each : brokers_) each->Start();
     // Long enough to lead its preferred partitions again, and to check their retention.
     loop_.StepUntil(absl::Seconds(5), nullptr);
     loop_.Await(kSettlePhase, "not quiet after a restart with a wrong setting", [this] { return WhyNotQuiet(); });

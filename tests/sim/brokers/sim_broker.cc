@@ -114,7 +114,7 @@ void SimBroker::Build() {
       std::make_unique<broker::coordination::ClusterClock>(broker::coordination::ClusterClock::Parts{
           process.clock.get(), process.loop.get(), [this](auto done) { ReadClocks(std::move(done)); },
           [this] {
-            if (process_->registrar != nullptr) process_->registrar->SetExpiry(ExpiryReport());
+            if (process_->registrar != nullptr) process_->registrar->SetExpiry(ExpiryReport(), ExpiryHistory());
           }});
   process.cluster_clock->Start();
   process.session = below_->Connect(process.loop.get());
@@ -198,8 +198,14 @@ void SimBroker::ReadClocks(broker::coordination::ClusterClock::Done done) {
 }
 
 broker::cluster::ExpiryReport SimBroker::ExpiryReport() const {
-  return {broker::cluster::TopicConfig(&options_, &process_->image).ExpiryDefaults(),
-          process_->cluster_clock->report()};
+  return {broker::cluster::TopicConfig(&options_, &process_->image).ExpiryDefaults(), process_->cluster_clock->report(),
+          process_->cluster_clock->disputed()};
+}
+
+broker::cluster::ExpiryHistory SimBroker::ExpiryHistory() const {
+  broker::cluster::ExpiryHistory history = process_->cluster_clock->history();
+  history.file_defaults = broker::cluster::TopicConfig(&options_, &process_->image).FileExpiryDefaults();
+  return history;
 }
 
 // It answers clients and registers once it knows the cluster.
@@ -207,7 +213,7 @@ void SimBroker::OnImage(const ImageDelta& delta) {
   const bool first = process_->registrar == nullptr;
   RememberQuarantined();  // a log that returns is opened again, and counts as synced only up to its checkpoint
   process_->guard->OnImage(delta);
-  if (!delta.brokers.empty()) process_->cluster_clock->OnBrokers(process_->image, options_.id);
+  if (first || !delta.brokers.empty()) process_->cluster_clock->OnBrokers(process_->image, options_.id);
   process_->node->OnImage(delta);
   if (first) return Register();
   process_->registrar->OnImage(process_->image);
@@ -222,6 +228,7 @@ void SimBroker::Register() {
   options.broker.endpoints = {{"PLAINTEXT", absl::StrCat("b", id_), 9092}};
   options.broker.features = broker::cluster::SupportedFeatures(options_.features_held_back);
   options.broker.expiry = ExpiryReport();
+  options.expiry_history = ExpiryHistory();
   options.broker.disks = process_->node->disk_report();
   broker::coordination::RegistrarCallbacks callbacks;
   callbacks.registered = [this](const broker::Registration& registration) {

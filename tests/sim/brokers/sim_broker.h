@@ -168,6 +168,7 @@ class SimBroker {
   void Register();
   void ReadClocks(broker::coordination::ClusterClock::Done done);
   broker::cluster::ExpiryReport ExpiryReport() const;
+  broker::cluster::ExpiryHistory ExpiryHistory() const;
   void Close();
   void OnSession(SessionChange change);
   void SessionHolds();

@@ -233,6 +233,19 @@ std::vector<DescribedConfig> DescribeAllBrokers(const cluster::ConfigText& own) 
   return out;
 }
 
+// Links and backups copy these values, so they must be the ones that apply (B43).
+void ShowOverruledDefaults(const cluster::TopicConfig& config, const std::string& topic,
+                           std::vector<DescribedConfig>* configs) {
+  cluster::TopicConfig::OtherDefaults others = config.OtherExpiryDefaults();
+  if (others.running.empty() && others.stopped.empty()) return;
+  others.time_is_disputed = false;
+  const TopicSettings own = config.Settings(topic), applied = config.LenientSettings(topic, others);
+  for (DescribedConfig& described : *configs) {
+    const auto* const field = std::get_if<int64_t TopicSettings::*>(&cluster::FindTopicSetting(described.name)->field);
+    if (field != nullptr && applied.**field != own.**field) described.value = absl::StrCat(applied.**field);
+  }
+}
+
 }  // namespace
 
 std::vector<DescribedConfig> DescribeTopicConfig(const cluster::TopicConfig& config, const cluster::ConfigText& own,
@@ -260,6 +273,7 @@ std::vector<DescribedConfig> DescribeResource(const AdminParts& parts, const Pro
       return DescribeTopicConfig(*parts.config, {{"cleanup.policy", "compact"}, {"min.insync.replicas", "1"}}, 1);
     std::vector<DescribedConfig> configs =
         DescribeTopicConfig(*parts.config, own, topic->partitions.front().replicas.size());
+    ShowOverruledDefaults(*parts.config, resource.name, &configs);
     if (const cluster::LinkedTopic* const linked = parts.image->links().Following(topic->id);
         linked != nullptr && linked->restoring()) {
       DescribedConfig& mark = configs.emplace_back();

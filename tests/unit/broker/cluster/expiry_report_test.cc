@@ -76,9 +76,43 @@ TEST_F(ExpiryDefaultsTest, DifferentPoliciesDeleteOnlyWhatBothWould) {
 
 TEST_F(ExpiryDefaultsTest, OffsetsLastAsLongAsAnyRunningBrokerKeepsThem) {
   options_.offsets_retention = absl::Minutes(1);
-  EXPECT_EQ(OffsetsRetention(image_, options_), absl::Minutes(1));
+  EXPECT_EQ(OffsetsExpiredUpTo(image_, options_, 0), -60'000);
   Register(3, {});
-  EXPECT_EQ(OffsetsRetention(image_, options_), BrokerOptions().offsets_retention);
+  EXPECT_EQ(OffsetsExpiredUpTo(image_, options_, 0), -absl::ToInt64Milliseconds(BrokerOptions().offsets_retention));
+}
+
+TEST_F(ExpiryDefaultsTest, OffsetsThatAClockStampedTooEarlyLastLongerByItsError) {
+  options_.offsets_retention = absl::Minutes(1);
+  Put(KnownBrokerPath(BrokerId(2)),
+      EncodeKnownBroker({.rack = "", .expiry = {.behind_minutes = 5, .behind_until_ms = 900'000}}));
+  EXPECT_EQ(OffsetsExpiredUpTo(image_, options_, 950'000), 590'000);
+  EXPECT_EQ(OffsetsExpiredUpTo(image_, options_, 960'000), 900'000);
+}
+
+TEST_F(ExpiryDefaultsTest, AStoppedBrokerCountsIfNoOtherReplicaRuns) {
+  options_.topic_defaults = {{"retention.ms", "5"}};
+  const BrokerOptions usual;
+  Put(KnownBrokerPath(BrokerId(2)),
+      EncodeKnownBroker({.rack = "", .expiry = {TopicConfig(&usual, &image_).FileExpiryDefaults()}}));
+  Register(3, {{"retention.ms", "5"}});
+  EXPECT_EQ(Settings().retention_ms, TopicSettings().retention_ms) << "broker 3 has no replica";
+  Put(BrokerConfigPath("<default>"), EncodeConfig({{"log.retention.ms", "70"}}));
+  Put(BrokerConfigPath("1"), EncodeConfig({{"log.retention.ms", "6"}}));
+  EXPECT_EQ(Settings().retention_ms, 70) << "what it would have now";
+  TopicInfo topic = *image_.topic("t");
+  topic.partitions[0].replicas.emplace_back(3);
+  Put(TopicPath("t"), EncodeTopic(topic));
+  EXPECT_EQ(Settings().retention_ms, 6);
+}
+
+TEST_F(ExpiryDefaultsTest, NothingExpiresByTimeWhileABrokerDisputesIt) {
+  BrokerInfo broker{BrokerId(3), {1, "disk"}, {{"PLAINTEXT", "host", 1}}, "", false};
+  broker.expiry = {.defaults = {}, .clocks = {{"c:2181", -60}}, .disputed = true};
+  Put(BrokerPath(broker.id), EncodeBroker(broker, 0));
+  Put(TopicConfigPath("t"), EncodeConfig({{"retention.ms", "5"}, {"retention.bytes", "7"}}));
+  EXPECT_EQ(std::pair(Settings().retention_ms, Settings().retention_bytes), (std::pair<int64_t, int64_t>(-1, 7)));
+  EXPECT_EQ(OffsetsExpiredUpTo(image_, options_, 0), INT64_MIN);
+  EXPECT_THAT(WrongClockWarnings({{3, broker.expiry}}), ElementsAre(::testing::StartsWith("Nothing expires")));
 }
 
 TEST(ExpiryWarnings, NameTheServerThatDisagrees) {

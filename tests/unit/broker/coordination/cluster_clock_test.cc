@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,16 +45,21 @@ class ClusterClockTest : public ::testing::Test, public Clock {
         ClusterClock::Parts{this, &loop_, [this](auto done) { Read(std::move(done)); }, [this] { ++reports_; }});
     clock_->Start();
     ASSERT_TRUE(loop_.RunUntil([this] { return clock_->has_voted(); }));
+    clock_->OnBrokers(image_, BrokerId(9));
   }
   void RunFor(absl::Duration time) {
     loop_.RunUntil([this, end = loop_.now() + time] { return loop_.now() >= end; });
   }
   int64_t ErrorMinutes() const { return (clock_->WallMillis() - TimeOffBy(0)) / 60'000; }
+  void Put(const std::string& path, const std::string& data) {
+    ++zxid_;
+    image_.Apply({{path, data, 0, zxid_, zxid_}}, zxid_);
+    if (clock_.has_value()) clock_->OnBrokers(image_, BrokerId(9));
+  }
   void AddPeer(int32_t id, const cluster::WrongClocks& clocks) {
     cluster::BrokerInfo peer{BrokerId(id), {id, "disk"}, {{"PLAINTEXT", "host", 1}}, "", false};
     peer.expiry = {cluster::ExpiryDefaults({}, {}), clocks};
-    image_.Apply({{cluster::BrokerPath(peer.id), cluster::EncodeBroker(peer, 0), 0, id, id}}, id);
-    clock_->OnBrokers(image_, BrokerId(9));
+    Put(cluster::BrokerPath(peer.id), cluster::EncodeBroker(peer, 0));
   }
 
   sim::TestExecutor loop_;
@@ -61,6 +67,7 @@ class ClusterClockTest : public ::testing::Test, public Clock {
   std::vector<int64_t> errors_ = {0, 0, 0};
   absl::Duration answer_delay_ = absl::Milliseconds(5);
   int reports_ = 0;
+  int64_t zxid_ = 0;
   cluster::ClusterImage image_;
   std::optional<ClusterClock> clock_;
 };
@@ -89,7 +96,6 @@ TEST_F(ClusterClockTest, AJumpOfOneCoordinatorIsNotFollowed) {
   for (const size_t coordinators : {3u, 1u}) {
     errors_.assign(coordinators, 0);
     Start();
-    AddPeer(static_cast<int32_t>(4 - coordinators), {});
     errors_[0] = kWeekMinutes;
     RunFor(absl::Minutes(2));
     EXPECT_EQ(ErrorMinutes(), 0);
@@ -131,21 +137,70 @@ TEST_F(ClusterClockTest, AnswersFromBeforeAPauseDoNotCount) {
   EXPECT_THAT(clock_->report(), IsEmpty());
 }
 
-TEST_F(ClusterClockTest, OtherBrokersOutvoteThisHostBesideASingleCoordinator) {
-  errors_ = {0};
-  host_error_ = kWeekMinutes;
+TEST_F(ClusterClockTest, AWrongHostDoesNotVoteTwiceWhileACoordinatorIsDown) {
+  host_error_ = errors_[0] = kWeekMinutes;
+  AddPeer(1, {{"c0", kWeekMinutes}});
+  AddPeer(2, {{"c0", kWeekMinutes}});
   Start();
-  EXPECT_THAT(clock_->report(), ElementsAre(Pair("c0", -kWeekMinutes))) << "a tie is reported";
-  AddPeer(1, {});
+  errors_.pop_back();
+  RunFor(absl::Minutes(2));
   EXPECT_EQ(ErrorMinutes(), 0);
-  EXPECT_THAT(clock_->report(), ElementsAre(Pair(cluster::kOwnClock, kWeekMinutes)));
+  Start();
+  EXPECT_TRUE(clock_->disputed());
+  RunFor(2 * ClusterClock::kReportsSettle);
+  EXPECT_EQ(ErrorMinutes(), 0);
+  EXPECT_FALSE(clock_->disputed());
 }
 
-TEST_F(ClusterClockTest, OtherBrokersOutvoteASingleCoordinator) {
+TEST_F(ClusterClockTest, ALoneBrokerAndASingleCoordinatorDisputeUntilOthersJoin) {
+  errors_ = {0};
+  for (const int64_t error : {kWeekMinutes, -kWeekMinutes}) {
+    host_error_ = error;
+    Start();
+    RunFor(absl::Minutes(2));
+    EXPECT_TRUE(clock_->disputed());
+    EXPECT_EQ(ErrorMinutes(), std::max<int64_t>(error, 0));
+  }
+  AddPeer(1, {});
+  AddPeer(2, {});
+  RunFor(2 * ClusterClock::kReportsSettle);
+  EXPECT_FALSE(clock_->disputed());
+  EXPECT_EQ(ErrorMinutes(), 0);
+  EXPECT_THAT(clock_->report(), ElementsAre(Pair(cluster::kOwnClock, -kWeekMinutes)));
+}
+
+TEST_F(ClusterClockTest, ReportsFromBeforeAJumpOfASingleCoordinatorDoNotVoteForIt) {
+  AddPeer(1, {});
+  AddPeer(2, {});
   errors_ = {kWeekMinutes};
   Start();
+  RunFor(absl::Seconds(2));
+  EXPECT_TRUE(clock_->disputed());
   AddPeer(1, {{"c0", kWeekMinutes}});
+  RunFor(2 * ClusterClock::kReportsSettle);
+  EXPECT_FALSE(clock_->disputed());
   EXPECT_EQ(ErrorMinutes(), 0);
+}
+
+TEST_F(ClusterClockTest, AnotherBrokersReportMakesItReadASingleCoordinatorAgain) {
+  errors_ = {0};
+  Start();
+  errors_ = {kWeekMinutes};
+  AddPeer(1, {{cluster::kOwnClock, -kWeekMinutes}});
+  RunFor(absl::Seconds(2));
+  EXPECT_THAT(clock_->report(), ElementsAre(Pair("c0", kWeekMinutes)));
+}
+
+TEST_F(ClusterClockTest, ItRemembersHowLongACoordinatorWasBehindAlsoAcrossARestart) {
+  errors_[1] = -kWeekMinutes;
+  Start();
+  EXPECT_EQ(clock_->history(), (cluster::ExpiryHistory{.behind_minutes = kWeekMinutes, .behind_until_ms = INT64_MAX}));
+  Put(cluster::KnownBrokerPath(BrokerId(9)), cluster::EncodeKnownBroker({.rack = "", .expiry = clock_->history()}));
+  errors_[1] = 0;
+  Start();
+  const cluster::ExpiryHistory ended{.behind_minutes = kWeekMinutes, .behind_until_ms = TimeOffBy(0)};
+  RunFor(absl::Minutes(2));
+  EXPECT_EQ(clock_->history(), ended);
 }
 
 }  // namespace
