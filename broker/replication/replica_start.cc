@@ -26,7 +26,7 @@ bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in
   }
   if (!pending()) return true;
   const bool at_once = state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
-                       agreed_.start.deleted > log().stored_start().start.deleted ||
+                       agreed_.start.deleted > std::min(log().stored_start().start.deleted, log().start_offset()) ||
                        partition_.directory()->image().links().Following(partition_.topic_id()) != nullptr;
   return !at_once || Apply();
 }

@@ -188,6 +188,17 @@ TEST_F(AgreedStartTest, DeletedRecordsDoNotReturnWithAReplicaThatMissedTheDeleti
   EXPECT_EQ(cluster_.Replica(3)->log()->end_offset(), kRecords + 2);
 }
 
+TEST_F(AgreedStartTest, ADeletionThatWasStoredButNotAppliedTakesEffectWithTheNextState) {
+  Enable();
+  Create();
+  cluster::PartitionState state = *cluster_.State();
+  state.start = {.offset = 3, .deleted = 3};
+  Partition& follower = *cluster_.Replica(2);
+  ASSERT_TRUE(follower.log()->SetStoredStart({state.leader_epoch, *state.start}).ok());
+  ASSERT_TRUE(follower.start().OnState(state, /*feature_in_force=*/true));
+  EXPECT_EQ(follower.log()->start_offset(), 3);
+}
+
 TEST_F(AgreedStartTest, WithoutTheEnsembleOnlyAFullDiskDropsExpiredRecords) {
   Enable();
   Create(/*retention_ms=*/20'000);
