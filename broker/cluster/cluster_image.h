@@ -54,7 +54,7 @@ using WrongClocks = std::map<std::string, int64_t>;
 
 // What must be known about expiry also while the broker is down. It is stored in its KnownBroker.
 struct ExpiryHistory {
-  std::map<std::string, std::string> file_defaults = {};  // ExpiryReport::defaults without dynamic settings
+  std::map<std::string, std::string> file_defaults = {};  // as in ExpiryReport, those that its file changes
   // A coordinator's clock was this far behind, so znodes from before that time may be younger than they seem.
   int64_t behind_minutes = 0;
   int64_t behind_until_ms = 0;  // INT64_MAX: it still is

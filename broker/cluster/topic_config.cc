@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "broker/cluster/expiry_report.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/stored_config.h"
 #include "broker/cluster/throttle_settings.h"
 #include "broker/cluster/tuning_keys.h"
@@ -251,15 +252,20 @@ ConfigText TopicConfig::ExpiryDefaults() const { return cluster::ExpiryDefaults(
 
 ConfigText TopicConfig::FileExpiryDefaults() const {
   const ClusterImage empty;
-  return TopicConfig(options_, &empty).ExpiryDefaults();
+  ConfigText defaults = TopicConfig(options_, &empty).ExpiryDefaults();
+  for (const auto& [key, value] : cluster::ExpiryDefaults({}, {})) {
+    if (defaults.at(key) == value) defaults.erase(key);
+  }
+  return defaults;
 }
 
 TopicConfig::OtherDefaults TopicConfig::OtherExpiryDefaults() const {
   const ConfigText own = ExpiryDefaults();
   OtherDefaults others{.running = {}, .stopped = {}, .time_is_disputed = TimeIsDisputed(*image_)};
   for (const auto& [id, known] : image_->known_brokers()) {
-    if (id == options_->id || image_->broker(id) != nullptr || known.expiry.file_defaults.empty()) continue;
+    if (id == options_->id || image_->broker(id) != nullptr || !known.features.contains(kAgreedStartFeature)) continue;
     ConfigText defaults = known.expiry.file_defaults;
+    defaults.merge(cluster::ExpiryDefaults({}, {}));
     for (const std::string& entity : {std::string(kAllBrokersEntity), absl::StrCat(id.value())}) {
       for (const auto& [key, value] : image_->broker_config(entity)) {
         if (defaults.contains(key)) defaults[key] = value;

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
@@ -92,8 +93,10 @@ TEST_F(ExpiryDefaultsTest, OffsetsThatAClockStampedTooEarlyLastLongerByItsError)
 TEST_F(ExpiryDefaultsTest, AStoppedBrokerCountsIfNoOtherReplicaRuns) {
   options_.topic_defaults = {{"retention.ms", "5"}};
   const BrokerOptions usual;
-  Put(KnownBrokerPath(BrokerId(2)),
-      EncodeKnownBroker({.rack = "", .expiry = {TopicConfig(&usual, &image_).FileExpiryDefaults()}}));
+  EXPECT_THAT(TopicConfig(&usual, &image_).FileExpiryDefaults(), IsEmpty()) << "an upgrade must fit a full ensemble";
+  Put(KnownBrokerPath(BrokerId(2)), EncodeKnownBroker({.rack = "",
+                                                       .features = SupportedFeatures(),
+                                                       .expiry = {TopicConfig(&usual, &image_).FileExpiryDefaults()}}));
   Register(3, {{"retention.ms", "5"}});
   EXPECT_EQ(Settings().retention_ms, TopicSettings().retention_ms) << "broker 3 has no replica";
   Put(BrokerConfigPath("<default>"), EncodeConfig({{"log.retention.ms", "70"}}));
