@@ -90,7 +90,8 @@ class ComparisonRule {
                      (HasSoleMember() && missing_.contains(state_.isr.front()));
     if (plan.loss != Comparison::Loss::kNone) return result;
     result.holders = holders_;
-    if (unclean && lacks_a_log && SoundLogs(plan.best).empty()) result.loss = Comparison::Loss::kDamagedLog;
+    if (unclean && lacks_a_log && (plan.all_holders_damaged || SoundLogs(plan.best).empty()))
+      result.loss = Comparison::Loss::kDamagedLog;
     return result;
   }
 
@@ -100,6 +101,7 @@ class ComparisonRule {
     ReportedLogs best;  // who leads if nobody is waited for any more
     Reasons needs;
     Comparison::Loss loss = Comparison::Loss::kNone;
+    bool all_holders_damaged = false;  // of those that have reported
   };
 
   bool HasSoleMember() const { return state_.isr.size() == 1; }
@@ -136,7 +138,8 @@ class ComparisonRule {
       needs[id] = may_go_on && !sound.empty() ? cluster::kAwaitedBriefly : reason;
     }
     if (!at_position.empty()) return {MostRecent(at_position), needs};
-    return {Improved(MostRecent(!sound.empty() && (proven || holder_absent) ? sound : complete)), needs};
+    return {Improved(MostRecent(!sound.empty() && (proven || holder_absent) ? sound : complete)), needs,
+            Comparison::Loss::kNone, sound.empty()};
   }
 
   // Any replica may have more. One that has lost its disk is given up without an operator only if a member is back.

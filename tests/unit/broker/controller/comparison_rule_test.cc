@@ -156,6 +156,15 @@ TEST_F(ComparisonRuleTest, B32AnUncleanElectionOfADamagedMemberIsAPossibleLoss) 
   EXPECT_EQ(Elected(/*unclean=*/true).isr, partition_.replicas);
 }
 
+TEST_F(ComparisonRuleTest, B32AReplicaThatReplacesADamagedMemberUncleanlyIsAPossibleLoss) {
+  state().isr = {BrokerId(2), BrokerId(3)};
+  Return(2, 5, 30, /*damaged=*/true);
+  Return(1, 5, 50);
+  logs_[1].high_watermark = 30;
+  EXPECT_EQ(Outcome({}, /*unclean=*/true), "[1]");
+  EXPECT_EQ(Compare(/*unclean=*/true).loss, Comparison::Loss::kDamagedLog);
+}
+
 TEST_F(ComparisonRuleTest, B26AMemberThatStayedRegisteredLeadsAtOnceEvenIfItIsLeaving) {
   Register(1);
   Register(3);
