@@ -37,6 +37,8 @@ inline constexpr std::string_view kEligibleReplicasFeature = "eligible.replicas"
 // Replicas erase only below a start offset that their leader has stored in the ensemble (B39), and a planned change of
 // the leader waits for the successor (B41).
 inline constexpr std::string_view kAgreedStartFeature = "agreed.start";
+// A replica fetches its damaged records from any other, instead of truncating its log (B44).
+inline constexpr std::string_view kRepairFeature = "repair.in.place";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

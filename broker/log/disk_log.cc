@@ -49,6 +49,15 @@ int64_t DiskLog::compacted_offset() const {
                   state().cleaned_offset > start_offset() ? state().cleaned_offset : 0);
 }
 
+int64_t DiskLog::damaged_end() const {
+  return state().damage.empty() ? -1 : std::ranges::max(state().damage, {}, &Damage::to).to;
+}
+
+absl::Status DiskLog::Repair(std::string_view batches) {
+  const std::optional<OffsetRange> range = RepairableRange();
+  return range.has_value() ? repair_.Write(*range, batches) : absl::FailedPreconditionError("nothing can be repaired");
+}
+
 absl::StatusOr<bool> DiskLog::CompactionReaches(int64_t offset) {
   const int64_t compacted = compacted_offset();
   if (compacted <= start_offset() || offset <= start_offset()) return false;

@@ -19,6 +19,7 @@
 #include "broker/log/partition_directory.h"
 #include "broker/log/partition_log.h"
 #include "broker/log/purged_offset.h"
+#include "broker/log/range_repair.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_list.h"
 #include "broker/log/start_mark.h"
@@ -68,6 +69,10 @@ class DiskLog final : public PartitionLog {
   int64_t end_offset() const override { return state().end_offset; }
   int64_t size_bytes() const override { return segments_.size_bytes(); }
   int64_t damaged_from() const override { return state().damage.empty() ? -1 : state().damage.front().from; }
+  int64_t damaged_end() const override;
+  std::optional<OffsetRange> RepairableRange() const override { return repair_.Next(compacted_offset()); }
+  absl::Status Repair(std::string_view batches) override;
+  void DistrustPageCache() override { segments_.DistrustPageCache(); }
   std::optional<UnreadableSegment> unreadable_segment() const override { return segments_.unreadable_segment(); }
   void ForgetUnreadableSegment() override { segments_.ForgetUnreadableSegment(); }
   int64_t SkipUnreadable(int64_t offset) const override { return reader_.SkipUnreadable(offset); }
@@ -174,6 +179,7 @@ class DiskLog final : public PartitionLog {
   LogReader reader_{&directory_, &segments_, &syncer_, &missing_};
   TimeLookup times_{&segments_, &missing_};
   LogTruncator truncator_{&directory_, &segments_, &syncer_, &start_mark_};
+  RangeRepair repair_{&directory_, &settings_, &segments_, &syncer_};
   LogRetention retention_{&directory_, &settings_, &segments_, &truncator_};
   LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_, &rewind_};
 };

@@ -58,7 +58,15 @@ void LogState::RaiseCleanedOffset(int64_t offset) {
   transactions.mutable_aborted()->DropBelow(cleaned_offset);
 }
 
+void LogState::RemoveDamageBelow(int64_t offset) {
+  int64_t end = offset;
+  for (; !damage.empty() && damage.front().from <= offset; damage.erase(damage.begin()))
+    end = std::max(end, damage.front().to);
+  if (end > offset) damage.insert(damage.begin(), {offset, end});
+}
+
 void LogState::AddDamage(Damage found) {
+  if (damage.empty()) transactions_in_doubt = false;
   const auto behind =
       std::find_if(damage.begin(), damage.end(), [&](const Damage& known) { return known.from >= found.from; });
   if (behind == damage.end() || behind->from != found.from) damage.insert(behind, found);
@@ -173,6 +181,7 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
     state.gap_end = in.SignedVarint();
     for (Segment& segment : state.segments) segment.first_open_offset = in.SignedVarint();
     state.transactions = TransactionTable::Decode(&in);
+    state.transactions_in_doubt = true;
   }
   SYNOD_RETURN_IF_ERROR(in.Finish("checkpoint"));
   if (!state.Verify().ok()) return absl::DataLossError("checkpoint: its offsets contradict each other");

@@ -48,11 +48,14 @@ struct LogState {
   bool gaps = false;              // compaction removed whole batches, here or at a leader: offsets may be missing
   std::vector<Segment> segments;  // by base offset; the last one is written to
   SegmentIndex index;             // of the last one
-  std::vector<Damage> damage;     // by offset; forgotten only when the replica is about to fetch it again
+  std::vector<Damage> damage;     // by offset; forgotten when it is repaired, or about to be fetched again
   EpochTable epochs;
   ProducerTable producers;
   TransactionTable transactions;
   int64_t gap_end = 0;  // after the last offset that was missing among the appended batches
+  // The table of transactions may have been rebuilt without the damaged batches. Not kept: it is assumed for the damage
+  // in a checkpoint.
+  bool transactions_in_doubt = false;
 
   // `batch`, with its offsets, now stands at the end of the last segment. The one way in which a log grows: in appends
   // and in recovery. `bytes` begin with the batch; only a marker needs them.
@@ -63,6 +66,7 @@ struct LogState {
   bool last_is_compacted() const { return gaps && !segments.empty() && cleaned_offset > segments.back().base_offset; }
   // Unless the damage there is known.
   void AddDamage(Damage found);
+  void RemoveDamageBelow(int64_t offset);
   // Index in `segments` of the one whose range holds `offset`: the last that begins at it or before; -1: none.
   ptrdiff_t SegmentOf(int64_t offset) const;
   // Offset behind the range of segments[i].

@@ -150,7 +150,7 @@ void LogSyncer::CollectFiles(PartitionLog::SyncWork* work) const {
       work->paths.push_back(directory_->PathOf(segment.LogName()));
     }
   }
-  work->paths.insert(work->paths.end(), directory_->unsynced_indexes().begin(), directory_->unsynced_indexes().end());
+  work->paths.insert(work->paths.end(), directory_->unsynced_files().begin(), directory_->unsynced_files().end());
 }
 
 absl::Status LogSyncer::CollectNames(PartitionLog::SyncWork* work) const {
@@ -297,7 +297,7 @@ absl::Status LogSyncer::WriteCheckpoint(const LogState& state) {
 
 absl::Status LogSyncer::Close() {
   SYNOD_RETURN_IF_ERROR(Verify());
-  if (flushed_offset_ < segments_->state().end_offset || !directory_->unsynced_indexes().empty()) {
+  if (flushed_offset_ < segments_->state().end_offset || !directory_->unsynced_files().empty()) {
     SYNOD_RETURN_IF_ERROR(SyncNow());
   }
   return CheckpointIsCurrent() && !StartAwaitsName() ? absl::OkStatus() : WriteCheckpoint();

@@ -64,7 +64,7 @@ absl::Status PartitionDirectory::CollectNames(const TopicId& topic_id, bool has_
 }
 
 void PartitionDirectory::MarkCollected() {
-  unsynced_indexes_.clear();
+  unsynced_files_.clear();
   directory_unsynced_ = names_unsynced_ = false;
 }
 

@@ -38,23 +38,23 @@ class PartitionDirectory {
   // Call before a change that cannot stop halfway: fails if the file descriptors that it needs are not free.
   absl::Status CheckDescriptors() const;
 
-  // ---- what the next sync must cover, besides segments ----
+  // ---- what the next sync must cover, besides appended batches ----
   void MarkNamesUnsynced() { names_unsynced_ = true; }
   // Also the directory's own name in its parent, and partition.metadata.
   void MarkDirectoryUnsynced() { directory_unsynced_ = names_unsynced_ = true; }
-  void AddUnsyncedIndex(std::string path) { unsynced_indexes_.push_back(std::move(path)); }
-  void ForgetUnsyncedIndexes() { unsynced_indexes_.clear(); }
-  const std::vector<std::string>& unsynced_indexes() const { return unsynced_indexes_; }
+  void AddUnsyncedFile(std::string path) { unsynced_files_.push_back(std::move(path)); }
+  void ForgetUnsyncedFiles() { unsynced_files_.clear(); }
+  const std::vector<std::string>& unsynced_files() const { return unsynced_files_; }
   // Adds partition.metadata and the directories to `work` if they are unsynced.
   absl::Status CollectNames(const TopicId& topic_id, bool has_checkpoint, PartitionLog::SyncWork* work) const;
-  // A sync has taken over the indexes and names.
+  // A sync has taken over the files and names.
   void MarkCollected();
 
  private:
   LogFiles* const files_;
   const std::string path_;
   const uint64_t index_file_id_;
-  std::vector<std::string> unsynced_indexes_;  // paths
+  std::vector<std::string> unsynced_files_;  // paths
   bool names_unsynced_;
   bool directory_unsynced_;
 };

@@ -93,6 +93,12 @@ struct ProducerStatus {
   bool operator==(const ProducerStatus&) const = default;
 };
 
+// The offsets [from, to).
+struct OffsetRange {
+  int64_t from = 0;
+  int64_t to = 0;
+};
+
 struct UnreadableSegment {
   int64_t base_offset = 0;
   std::string path;
@@ -196,8 +202,17 @@ class PartitionLog {
   virtual int64_t end_offset() const = 0;  // of the next record
   virtual int64_t size_bytes() const = 0;
   // First offset of the first damage known in data that had been synced; -1: none. What stands behind it can be read.
-  // The replica leaves the in-sync set, calls TruncateTo(damaged_from()) and fetches again.
   virtual int64_t damaged_from() const = 0;
+  // The offset after the last damage, which is beyond end_offset() if the tail was lost; -1: none.
+  virtual int64_t damaged_end() const = 0;
+  // The first damage, if Repair can replace it. Otherwise it takes TruncateTo(damaged_from()) and a fetch.
+  virtual std::optional<OffsetRange> RepairableRange() const = 0;
+  // Writes the first of another replica's `batches` in its place, which the next sync makes durable. The range is then
+  // a later one, or an earlier one if more damage was found. FailedPrecondition: these batches can never repair it.
+  // InvalidArgument: they are corrupt. Neither is fatal, and nor is a read error.
+  virtual absl::Status Repair(std::string_view batches) = 0;
+  // From now on a read verifies the checksums of all present batches, also of those that were just written.
+  virtual void DistrustPageCache() = 0;
   // A segment in which Read or TruncateTo met a read error. That is no damage: it is not stored, and every read asks
   // the disk again.
   virtual std::optional<UnreadableSegment> unreadable_segment() const = 0;

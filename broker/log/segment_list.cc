@@ -86,7 +86,7 @@ absl::Status SegmentList::WriteToNewSegment(int64_t base_offset, std::string_vie
   if (IsShortage(status)) SYNOD_RETURN_IF_ERROR(AsFatal(file_system->Remove(path)));
   SYNOD_RETURN_IF_ERROR(status);
   if (!index_path.empty()) {
-    directory_->AddUnsyncedIndex(std::move(index_path));
+    directory_->AddUnsyncedFile(std::move(index_path));
     state_.index.Clear();
   }
   directory_->files()->Put(next.file_id, std::move(file));
@@ -260,7 +260,7 @@ absl::Status SegmentList::Truncate(LogState next) {
 void SegmentList::Reset(LogState next) {
   SYNOD_CHECK(next.segments.empty());
   for (size_t i = size(); i > 0; --i) directory_->DeleteSegment(state_.segments[i - 1]);
-  directory_->ForgetUnsyncedIndexes();
+  directory_->ForgetUnsyncedFiles();
   state_ = std::move(next);
   index_unloaded_ = active_sealed_ = false;
   trusted_from_ = state_.end_offset;
@@ -294,6 +294,21 @@ void SegmentList::ReplaceWithCompacted(const CompactionGroup& group) {
   }
   for (const Segment& segment : group.segments) directory_->DeleteSegment(segment);
   group.ReplaceIn(&state_).file_id = directory_->files()->NewId();
+  ClearPositions();
+}
+
+// ---- repairing ----
+
+void SegmentList::OnRepaired(const Segment& segment, SegmentIndex index, int64_t end_offset) {
+  SYNOD_CHECK(!index_unloaded_ && segment.base_offset <= active().base_offset);
+  if (segment.base_offset == active().base_offset) state_.index = std::move(index);
+  const auto at = std::ranges::lower_bound(state_.segments, segment.base_offset, {}, &Segment::base_offset);
+  if (at->base_offset == segment.base_offset) {
+    *at = segment;
+  } else {
+    state_.segments.insert(at, segment);
+  }
+  state_.RemoveDamageBelow(end_offset);
   ClearPositions();
 }
 

@@ -77,6 +77,7 @@ class SegmentList {
   bool IsTrusted(size_t i, const BatchHeader& batch) const {
     return i + 1 == size() && batch.base_offset >= trusted_from_;
   }
+  void DistrustPageCache() { trusted_from_ = state_.end_offset; }
 
   // ---- read errors ----
   // Returns `status`, with an I/O error as a read error (read_error.h), and remembers the segment for one.
@@ -106,6 +107,11 @@ class SegmentList {
   void DeleteFirst(size_t count);
   // Deletes the segments of `group`, and lists the compacted segment in their place.
   void ReplaceWithCompacted(const CompactionGroup& group);
+
+  // ---- repairing ----
+  // The file of `segment` has intact batches again, from the first damage up to `end_offset`. It may be a new one
+  // before the active segment.
+  void OnRepaired(const Segment& segment, SegmentIndex index, int64_t end_offset);
 
   // ---- other parts of the state ----
   void BeginEpoch(LeaderEpoch epoch) { state_.epochs.Begin(epoch, state_.end_offset); }

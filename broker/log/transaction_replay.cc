@@ -49,6 +49,7 @@ void AddUnreplayed(const std::string& directory, Damage damage, LogState* state)
              damage.from, damage.to - 1);
   std::erase_if(state->damage, [&](const Damage& known) { return known.from >= damage.from && known.to <= damage.to; });
   state->AddDamage(damage);
+  state->transactions_in_doubt = true;
 }
 
 }  // namespace

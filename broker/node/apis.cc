@@ -41,6 +41,7 @@ Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::Group
       produce_(data),
       fetch_(data),
       log_offsets_(data),
+      read_range_(data),
       producer_ids_(data),
       groups_(data.image, groups),
       transactions_(data, peers, groups, &producer_ids_),
@@ -110,6 +111,8 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
       });
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));
+  dispatch->Serve<protocol::ReadRangeRequest>({0, 0}, To(&read_range_, &handlers::ReadRange::Handle));
+  dispatch->Hide(protocol::ApiKey::kReadRange);
   dispatch->Serve<AlterReplicaLogDirsRequest>(
       {0, 2}, [this](const RequestInfo&, const AlterReplicaLogDirsRequest& request,
                      Respond<AlterReplicaLogDirsResponse> respond) {

@@ -11,6 +11,7 @@
 #include "broker/handlers/records/log_offsets.h"
 #include "broker/handlers/records/produce.h"
 #include "broker/handlers/records/producer_ids.h"
+#include "broker/handlers/records/read_range.h"
 #include "broker/handlers/transactions/transactions.h"
 #include "broker/node/figures.h"
 #include "broker/offsets_topic/requests.h"
@@ -48,6 +49,7 @@ class Apis {
   handlers::Produce produce_;
   handlers::Fetch fetch_;
   handlers::LogOffsets log_offsets_;
+  handlers::ReadRange read_range_;
   handlers::ProducerIds producer_ids_;
   handlers::Groups groups_;
   handlers::Transactions transactions_;

@@ -37,17 +37,22 @@ struct LogDamage::Reread {
 };
 
 int64_t LogDamage::from() const {
-  const int64_t corrupt = partition_.log()->damaged_from();
+  int64_t corrupt = partition_.log()->damaged_from();
+  if (corrupt >= 0 && repair_.IsPromising()) corrupt = -1;
   if (suspect_.verdict == Verdict::kUndecided) return corrupt;
   const int64_t bad = std::max(suspect_.from, partition_.log()->start_offset());
   return corrupt < 0 ? bad : std::min(corrupt, bad);
 }
 
-int64_t LogDamage::lost_from() const { return gave_up_segment() ? from() : partition_.log()->damaged_from(); }
+int64_t LogDamage::lost_from() const {
+  if (gave_up_segment()) return from();
+  return repair_.HasGivenUp() ? partition_.log()->damaged_from() : -1;
+}
 
 void LogDamage::Reset() {
   suspect_ = Suspect();
   watching_.reset();
+  repair_.Reset();
 }
 
 void LogDamage::OnAnswer(const protocol::FetchResponse::Responses::Partitions& answer) {

@@ -7,6 +7,7 @@
 
 #include "absl/time/time.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/replica_repair.h"
 #include "coordinator/base/task_scope.h"
 
 namespace synod::broker::replication {
@@ -20,14 +21,18 @@ class LogDamage {
  public:
   // Both must outlive it.
   LogDamage(Partition* partition, Surroundings* surroundings)
-      : partition_(*partition), surroundings_(*surroundings), unproven_end_(partition->log()->end_offset()) {}
+      : partition_(*partition),
+        surroundings_(*surroundings),
+        repair_(partition, surroundings),
+        unproven_end_(partition->log()->end_offset()) {}
   LogDamage(const LogDamage&) = delete;
 
-  // The first offset that is corrupt or in a bad segment; -1: none.
+  // The first offset that is corrupt or in a bad segment; -1: none, or its repair is promising.
   int64_t from() const;
   // The first offset that is to be truncated and fetched again; -1: none.
   int64_t lost_from() const;
   bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
+  ReplicaRepair& repair() { return repair_; }
 
   // Begins to read a segment again if the log has met a read error.
   void WatchReadErrors();
@@ -57,6 +62,7 @@ class LogDamage {
 
   Partition& partition_;
   Surroundings& surroundings_;
+  ReplicaRepair repair_;
   int64_t unproven_end_;  // what is below it and above the high watermark was not read since the start
   Suspect suspect_;
   std::unique_ptr<TaskScope> watching_;  // null: no read is under way or scheduled

@@ -174,6 +174,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   if (!assignment.linked) log_->BeginEpoch(state.leader_epoch);
   tail_copy_.reset();
+  damage_->repair().Begin();
   rewind_->OnLeading();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
@@ -212,6 +213,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
 void Partition::Follow(const cluster::PartitionState& state) {
   listed_in_sync_ = std::find(state.isr.begin(), state.isr.end(), surroundings_->options->id) != state.isr.end();
   unclean_epoch_ = state.unclean_epoch;
+  damage_->repair().Begin();
   CutDamage();
   if (role_ == Role::kFollower && epoch_ == state.leader_epoch) return;
   if (leader_ != state.leader) {
@@ -419,6 +421,7 @@ void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offs
 
 void Partition::CheckInSync() {
   damage_->WatchReadErrors();
+  damage_->repair().Begin();
   if (role_ == Role::kFollower && damage_->from() >= 0) {
     CutDamage();
     surroundings_->on_moved(this);

@@ -25,6 +25,7 @@
 #include "broker/model/receive_buffer.h"
 #include "broker/model/transaction_marker.h"
 #include "broker/protocol/messages.h"
+#include "broker/protocol/peer_client.h"
 #include "broker/replication/directories/log_directory.h"
 #include "broker/replication/leadership.h"
 #include "broker/replication/replica_syncs.h"
@@ -80,6 +81,8 @@ struct Surroundings {
   absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
   absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
   absl::AnyInvocable<void(Partition*)> on_broken;        // see Partition::broken; must close it, in a later turn
+  protocol::PeerClient* peers = nullptr;
+  std::shared_ptr<const void> ranges_in_flight = std::make_shared<char>();  // each request of a repair holds a copy
   // For the operators, since the start.
   struct Counts {
     uint64_t produced_bytes = 0;
@@ -214,6 +217,8 @@ class Partition {
   // ---- anybody ----
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
   void Sync(absl::AnyInvocable<void()> done);
+  // See PartitionLog::Repair.
+  absl::Status Repair(std::string_view batches);
   // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33).
   void CheckpointIfDue();
   // Applies ReplicaStart::Retain, and makes the next start quick if the log has grown.
@@ -259,7 +264,7 @@ class Partition {
   bool Intact() { return Intact(high_watermark_); }
   void Break(absl::Status why);
   Taken TakeRecords(const OwnedBytes& records);
-  Taken TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start);
+  Taken TakeDivergence(const protocol::FetchResponse::Responses::Partitions& answer);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
   Taken TakePurgedOffset(int64_t leader_purged, int64_t leader_start);
   // Whether the records from `offset` on are in quarantine. If not, it begins to copy them there (B28).

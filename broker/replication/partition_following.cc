@@ -25,6 +25,15 @@ void Partition::CutDamage() {
   if (TruncateTo(damaged) && log_->damaged_from() < damaged) CutDamage();
 }
 
+absl::Status Partition::Repair(std::string_view batches) {
+  if (!Intact()) return absl::UnavailableError("the replica is broken");
+  ++rewrites_;
+  absl::Status status = log_->Repair(batches);
+  const bool refused = absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status);
+  if (!status.ok() && !refused && !log::IsReadError(status)) FatalUnlessShortage(status);
+  return status;
+}
+
 bool Partition::SetAside(int64_t offset) {
   offset = std::max(offset, log_->start_offset());
   if (offset >= log_->end_offset()) return true;
@@ -75,10 +84,7 @@ Partition::Taken Partition::Take(const protocol::FetchResponse::Responses::Parti
   damage_->OnAnswer(answer);
   if (error != ErrorCode::kNone || damage_->from() >= 0) return Taken::kRefused;
   if (const Taken rewound = rewind_->Take(answer); rewound != Taken::kNothing) return rewound;
-  if (answer.diverging_epoch.has_value()) {
-    return TakeDivergence(LeaderEpoch(answer.diverging_epoch->epoch), answer.diverging_epoch->end_offset,
-                          answer.log_start_offset);
-  }
+  if (answer.diverging_epoch.has_value()) return TakeDivergence(answer);
   leader_high_watermark_ = answer.high_watermark;
   unacknowledged_from_ = -1;
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
@@ -152,6 +158,7 @@ Partition::Taken Partition::TakeRecords(const OwnedBytes& records) {
   if (absl::IsInvalidArgument(status)) {
     SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", name_.ToString(), leader_.value(),
                       std::string(status.message()));
+    damage_->repair().AskLeaderToVerify();
     return Taken::kRefused;
   }
   if (log::IsShortage(status)) return ++rewrites_, Taken::kNoRoom;
@@ -160,13 +167,16 @@ Partition::Taken Partition::TakeRecords(const OwnedBytes& records) {
   return Taken::kAppended;
 }
 
-Partition::Taken Partition::TakeDivergence(LeaderEpoch epoch, int64_t end_offset, int64_t leader_start) {
-  const int64_t to = CommonEnd(*log_, epoch, end_offset);
+Partition::Taken Partition::TakeDivergence(const protocol::FetchResponse::Responses::Partitions& answer) {
+  const int64_t end_offset = answer.diverging_epoch->end_offset;
+  const int64_t to = CommonEnd(*log_, LeaderEpoch(answer.diverging_epoch->epoch), end_offset);
   // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
   const bool unclean = log_->last_epoch() < unclean_epoch_;
-  if ((unclean || to < high_watermark_) && !SetAside(to)) return Taken::kRefused;
+  // A leader that copied a compacted log does not know the epochs of which no record is left.
+  const bool committed = to < high_watermark_ && answer.compacted_offset < high_watermark_;
+  if ((unclean || committed) && !SetAside(to)) return Taken::kRefused;
   // After an unclean election even what was deleted here for its age may be missing there.
-  if (end_offset < log_->start_offset()) return StartAnewAt(leader_start);
+  if (end_offset < log_->start_offset()) return StartAnewAt(answer.log_start_offset);
   LogInfo("truncating the log (diverged from the leader)",
           absl::StrCat("from offset ", log_->end_offset(), " to ", to, ", leader ", leader_.value()));
   return TruncateTo(to) ? Taken::kMoved : Taken::kRefused;

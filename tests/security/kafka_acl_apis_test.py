@@ -69,6 +69,7 @@ def cases(topic_id):
         ("WriteTxnMarkers", markers, ["Alter Cluster"], {"or": "ClusterAction Cluster"}),
         ("WriteTxnMarkers", markers, ["ClusterAction Cluster"], {"or": "Alter Cluster"}),
         ("TransactionSteps", {}, ["ClusterAction Cluster"]),
+        ("ReadRange", {}, ["ClusterAction Cluster"]),
         ("DescribeProducers", {"topics": offsets}, ["Read Topic t"]),
         ("DescribeTransactions", {"transactional_ids": ["x"]}, ["Describe TransactionalId x"]),
         ("FindCoordinator", {"key": "g", "coordinator_keys": ["g"]}, ["Describe Group g"]),

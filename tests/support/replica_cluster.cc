@@ -77,6 +77,31 @@ void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchReques
   });
 }
 
+void ReplicaCluster::Process::Exchange(BrokerId broker, Encode encode, absl::Duration,
+                                       absl::AnyInvocable<void(const Frame&)> done) {
+  std::string frame;
+  encode(0, &frame);
+  const auto header = protocol::ParseRequestHeader(std::string_view(frame).substr(protocol::kFrameSizeBytes));
+  ASSERT_TRUE(header.has_value());
+  if (header->api_key != static_cast<int16_t>(protocol::ApiKey::kReadRange)) return;
+  const auto request = protocol::ReadRangeRequest::Decode(header->body, 0);
+  ASSERT_TRUE(request.ok());
+  loop.PostAfter(kHop, [this, broker, request = *request, done = std::move(done)]() mutable {
+    if (!cluster->up(broker.value())) return done(absl::UnavailableError("refused"));
+    auto respond = [this, life = loop.life(),
+                    done = std::move(done)](const protocol::ReadRangeResponse& response) mutable {
+      if (life.expired()) return;
+      std::string answer;
+      protocol::AppendResponse(response, 0, 0, &answer);
+      cluster->repair_bytes += answer.size();
+      loop.PostAfter(kHop, [answer, done = std::move(done)]() mutable {
+        done(std::string_view(answer).substr(protocol::kFrameSizeBytes));
+      });
+    };
+    cluster->at(broker.value()).ranges->Handle({}, request, std::move(respond));
+  });
+}
+
 // ---- brokers ----
 
 ReplicaCluster::ReplicaCluster(uint64_t seed, int32_t brokers, BrokerOptions common)
@@ -137,6 +162,7 @@ ReplicaCluster::Process::Process(ReplicaCluster* cluster, BrokerId id)
   produce = std::make_unique<handlers::Produce>(parts, cluster->queue_limits);
   fetch = std::make_unique<handlers::Fetch>(parts);
   offsets = std::make_unique<handlers::LogOffsets>(parts);
+  ranges = std::make_unique<handlers::ReadRange>(parts);
 }
 
 void ReplicaCluster::Process::PublishDisks() {

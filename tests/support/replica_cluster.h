@@ -18,6 +18,7 @@
 #include "broker/handlers/records/fetch.h"
 #include "broker/handlers/records/log_offsets.h"
 #include "broker/handlers/records/produce.h"
+#include "broker/handlers/records/read_range.h"
 #include "broker/replication/replicas.h"
 #include "tests/support/memory_ensemble.h"
 #include "tests/support/sim_file.h"
@@ -86,7 +87,9 @@ class ReplicaCluster {
     Process(ReplicaCluster* cluster, BrokerId id);
     void Fetch(BrokerId leader, const protocol::FetchRequest& request, absl::Duration timeout,
                absl::AnyInvocable<void(Answer)> done) override;
-    void Exchange(BrokerId, Encode, absl::Duration, absl::AnyInvocable<void(const Frame&)>) override {}
+    // Only ReadRange is answered.
+    void Exchange(BrokerId broker, Encode encode, absl::Duration timeout,
+                  absl::AnyInvocable<void(const Frame&)> done) override;
 
     void PublishDisks();
 
@@ -106,6 +109,7 @@ class ReplicaCluster {
     std::unique_ptr<handlers::Produce> produce;
     std::unique_ptr<handlers::Fetch> fetch;
     std::unique_ptr<handlers::LogOffsets> offsets;
+    std::unique_ptr<handlers::ReadRange> ranges;
   };
 
   // ---- what happens to brokers ----
@@ -165,6 +169,7 @@ class ReplicaCluster {
   handlers::ProduceQueueLimits queue_limits;  // of the brokers that start from now on
   size_t validation_threads = 1;              // likewise
   bool keeps_disk_counters = false;           // likewise
+  size_t repair_bytes = 0;                    // of the answers to ReadRange
   bool checks_invariants = true;              // after each task
 
  private:

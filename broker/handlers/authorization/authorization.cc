@@ -92,6 +92,7 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::DescribeTransactionsRequest>(),
     RuleOf<protocol::ListTransactionsRequest>(),
     ClusterRow<protocol::TransactionStepsRequest, AclOperation::kClusterAction>(),
+    ClusterRow<protocol::ReadRangeRequest, AclOperation::kClusterAction>(),
 
     RuleOf<protocol::MetadataRequest>(),
     RuleOf<protocol::CreateTopicsRequest>(),

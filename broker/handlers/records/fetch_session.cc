@@ -256,8 +256,9 @@ void FetchSession::Accept(Entry* entry) {
     entry->error = ErrorCode::kNotLeaderOrFollower;
     return;
   }
-  if (beyond && for_follower() && log.damaged_from() >= 0 && entry->partition->leadership()->CanResign()) {
-    // The damage may be what makes this log shorter, so nobody truncates on its word.
+  if (beyond && (for_follower() ? log.damaged_from() >= 0 && entry->partition->leadership()->CanResign()
+                                : log.damaged_end() > log.end_offset())) {
+    // The damage may be what makes this log shorter, so nobody truncates or resets a position on its word.
     entry->diverging = {};
     entry->error = ErrorCode::kKafkaStorageError;
     return;

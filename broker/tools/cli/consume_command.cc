@@ -254,6 +254,7 @@ KafkaOptions ConsumerProperties(const ConsumeOptions& o, bool from_end) {
       {"enable.auto.offset.store", "false"},
       {"auto.offset.reset", from_end ? "latest" : "earliest"},
       {"isolation.level", o.isolation},
+      {"check.crcs", "true"},
       {"enable.partition.eof", ends || !o.group.empty() ? "true" : "false"},
       // At this many waiting records librdkafka 2.0 pauses for a second, however fast they go; their bytes are limited
       // besides.

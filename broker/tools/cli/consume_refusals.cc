@@ -45,6 +45,11 @@ absl::Status ConsumerRefusal(rd_kafka_resp_err_t error, const ConsumeOptions& o)
       return denied(topic);
     case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
       return denied(group);
+    case RD_KAFKA_RESP_ERR__BAD_MSG:
+      return absl::DataLossError(
+          absl::StrCat(topic,
+                       " has a record whose checksum does not match; restart the partition's leader, which then "
+                       "finds and repairs it, and run this again"));
     case RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND:
     case RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL:
       return absl::FailedPreconditionError(absl::StrCat(KafkaStatus(error, group).message(),

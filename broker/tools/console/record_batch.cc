@@ -141,7 +141,7 @@ std::optional<RecordBatch> RecordBatch::Take(std::string_view* bytes) {
   batch.header_ = broker::BatchHeader::Decode(*bytes);
   const size_t size = batch.header_.size_bytes();
   if (size < broker::kBatchHeaderBytes || size > bytes->size()) return std::nullopt;
-  batch.records_ = bytes->substr(0, size).substr(broker::kBatchHeaderBytes);
+  batch.bytes_ = bytes->substr(0, size);
   bytes->remove_prefix(size);
   return batch;
 }
@@ -152,7 +152,10 @@ absl::Status RecordBatch::Read(int64_t from, const std::function<bool(Record)>& 
   };
   if (!header_.Fault().empty()) return undecodable();
   if ((header_.attributes & broker::BatchHeader::kControl) != 0 || end_offset() <= from) return absl::OkStatus();
-  RecordStream stream(header_, records_, from, sink);
+  if (!broker::ChecksumMatches(bytes_))
+    return absl::DataLossError(
+        absl::StrCat("the checksum of the batch at offset ", header_.base_offset, " does not match"));
+  RecordStream stream(header_, bytes_.substr(broker::kBatchHeaderBytes), from, sink);
   for (int32_t i = 0; i < header_.record_count; ++i) {
     Record record;
     if (!stream.Next(&record)) return undecodable();

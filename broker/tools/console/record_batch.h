@@ -51,7 +51,7 @@ class RecordBatch {
 
  private:
   broker::BatchHeader header_;
-  std::string_view records_;
+  std::string_view bytes_;
 };
 
 }  // namespace synod::console::topics

@@ -88,6 +88,7 @@ class Cluster {
     broker::BrokerOptions common = Options(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
     if (mixed_) common.features_held_back.emplace_back(broker::cluster::kAgreedStartFeature);
+    if (options.seed % 5 == 0) common.features_held_back.emplace_back(broker::cluster::kRepairFeature);
     // An absent plus an outdated replica may lose records, which only loss_run.h allows.
     common.absent_replica_wait =
         faults_.outdates() ? absl::InfiniteDuration() : absl::Milliseconds(random_.Between(500, 4000));
@@ -283,6 +284,7 @@ class Cluster {
     }
     if (loop_.ok() && options_.seed % 5 == 2 && !mixed_ && outage_ == nullptr && second_site_ == nullptr)
       MisconfigureOneBroker();
+    if (loop_.ok() && options_.seed % 5 == 4 && outage_ == nullptr && second_site_ == nullptr) DamageAllReplicas();
     if (loop_.ok()) judge_.JudgeLogs();
     for (ShareWorkload& group : shares_) group.Finish();
     if (restores_ != nullptr) loop_.Fail(restores_->WrongRollbackReports());
@@ -307,6 +309,21 @@ class Cluster {
     // Long enough to lead its preferred partitions again, and to check their retention.
     loop_.StepUntil(absl::Seconds(5), nullptr);
     loop_.Await(kSettlePhase, "not quiet after a restart with a wrong setting", [this] { return WhyNotQuiet(); });
+  }
+
+  // B44. Every record keeps an intact copy. Where three replicas have lost parts, one may also lose whole segments.
+  void DamageAllReplicas() {
+    for (const auto& each : brokers_) each->Crash(CrashKind::kKeepAll);
+    for (const TopicPartition& partition : steady_) {
+      const std::vector<broker::BrokerId> replicas = judge_.ReplicasOf(partition);
+      const int64_t first = replicas.size() < 3 ? 1 : 0, shares = first + std::ssize(replicas);
+      for (int64_t share = first; share < shares; ++share) {
+        counts_["faults in all replicas at once"] +=
+            parts_.broker(replicas[static_cast<size_t>(share - first)]).DamageShare(partition, share, shares);
+      }
+    }
+    for (const auto& each : brokers_) each->Start();
+    loop_.Await(kSettlePhase, "not quiet after damage in all replicas", [this] { return WhyNotQuiet(); });
   }
 
   void RemoveTopic() {

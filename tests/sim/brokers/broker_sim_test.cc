@@ -96,7 +96,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"absent brokers", "partitions that served without a minority", "wrong clocks", "deletions of records answered",
-        "logs shortened by retention", "logs shortened by age"}) {
+        "logs shortened by retention", "logs shortened by age", "faults in all replicas at once"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :

@@ -79,6 +79,9 @@ class SimBroker {
   // Somebody removes the oldest segment files of the partition, as to free a disk. REQUIRES crashed. False: it has
   // none.
   bool LoseFirstSegments(const broker::TopicPartition& partition);
+  // Flips any bit of some checkpointed batches whose base offset is `remainder` modulo `modulus`. With the remainder 0
+  // it may also remove a closed segment. REQUIRES crashed. Returns the number of faults.
+  int DamageShare(const broker::TopicPartition& partition, int64_t remainder, int64_t modulus);
   // Flips a bit of the base offset, length or leader epoch of a batch, which no checksum covers. REQUIRES crashed.
   // `checkpointed`: only in a batch that the checkpoint knows. False: there is none.
   bool FlipHeaderBit(const broker::TopicPartition& partition, bool checkpointed);

@@ -113,6 +113,32 @@ bool SimBroker::LoseFirstSegments(const TopicPartition& partition) {
   return true;
 }
 
+int SimBroker::DamageShare(const TopicPartition& partition, int64_t remainder, int64_t modulus) {
+  SimVolume* const volume = VolumeOf(partition);
+  if (volume == nullptr) return 0;
+  SimDisk* const disk = &volume->disk();
+  const std::vector<Extent> segments =
+      CheckpointedSegments(disk, absl::StrCat(volume->path(), "/", partition.ToString(), "/"));
+  int faults = 0;
+  for (const Extent& segment : segments) {
+    if (remainder == 0 && &segment != &segments.back() && random_.OneIn(4)) {
+      faults += disk->Remove(segment.path).ok() ? 1 : 0;
+      continue;
+    }
+    const std::string bytes = disk->Contents(segment.path).substr(0, segment.bytes);
+    for (const size_t position : BatchPositions(bytes)) {
+      const broker::BatchHeader batch = broker::BatchHeader::Decode(std::string_view(bytes).substr(position));
+      if (batch.base_offset % modulus != remainder || !random_.OneIn(40)) continue;
+      disk->FlipBit(segment.path, position + random_.Below(batch.size_bytes()), static_cast<int>(random_.Below(8)));
+      ++faults;
+    }
+  }
+  tampered_ = true;
+  truncations_.OnRot();
+  durability_.OnTampered();
+  return faults;
+}
+
 bool SimBroker::FlipHeaderBit(const TopicPartition& partition, bool checkpointed) {
   constexpr size_t kUncoveredBytes = 16;
   SimVolume* const volume = VolumeOf(partition);

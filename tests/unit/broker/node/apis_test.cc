@@ -115,7 +115,10 @@ TEST_F(ApisTest, ProducerIdsAreOfferedToEverybody) {
     EXPECT_TRUE(Announces(protocol::ApiKey::kInitProducerId, version)) << version;
 }
 
-TEST_F(ApisTest, TheBrokersOwnApiIsNotAnnounced) { EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0)); }
+TEST_F(ApisTest, TheBrokersOwnApiIsNotAnnounced) {
+  EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0));
+  EXPECT_FALSE(Announces(protocol::ApiKey::kReadRange, 0));
+}
 
 }  // namespace
 }  // namespace synod::broker::node

@@ -9,6 +9,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/log/log_files.h"
 #include "tests/support/replica_cluster.h"
 
 namespace synod::broker::replication {
@@ -84,6 +85,32 @@ TEST_F(LaggingReplicaTest, B19AFollowerThatMissedARemovedTombstoneCopiesTheLogAg
   ASSERT_FALSE(Has(1, "deleted erased"));
   cluster_.Start(3);
   ExpectAllAgree();
+}
+
+TEST_F(LaggingReplicaTest, B32AnEpochThatTheLeaderHasCompactedAwayIsNoLoss) {
+  EnableFeatures();
+  const auto restart = [this](int32_t id) {
+    cluster_.Crash(id, sim::CrashKind::kKeepAll);
+    cluster_.Run(absl::Seconds(1));
+    cluster_.Start(id);
+    cluster_.Run(absl::Seconds(3));
+  };
+  Write("kept", "kept value");
+  restart(1);
+  Write("other", "the only record of its epoch");
+  cluster_.Run(absl::Seconds(10));
+  cluster_.Crash(3, sim::CrashKind::kKeepAll);
+  restart(2);
+  WriteUntilTombstonesExpire();
+  ASSERT_FALSE(Has(2, "the only record of its epoch"));
+  cluster_.Crash(2, sim::CrashKind::kKeepAll);
+  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(2), "/data").ok());
+  cluster_.Start(2);
+  cluster_.Run(absl::Seconds(10));
+  restart(1);
+  cluster_.Start(3);
+  ExpectAllAgree();
+  EXPECT_THAT(cluster_.at(3).image.losses().entries(), ::testing::IsEmpty());
 }
 
 TEST_F(LaggingReplicaTest, B20WithoutTheFeatureEveryReplicaKeepsTombstonesForOneThatIsDown) {

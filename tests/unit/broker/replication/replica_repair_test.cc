@@ -1,0 +1,199 @@
+// B44: a record survives while any replica has it.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/strings/str_format.h"
+#include "broker/cluster/features.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/replication/replica_start.h"
+#include "tests/support/replica_cluster.h"
+
+namespace synod::broker::replication {
+namespace {
+
+// Each segment has three batches of one record.
+class ReplicaRepairTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kRecords = 15;
+
+  static BrokerOptions Options() {
+    BrokerOptions options;
+    options.topic_defaults = {{"segment.bytes", "3500"}};
+    options.replica_lag_time_max = absl::Seconds(2);
+    return options;
+  }
+  void SetUp() override {
+    cluster::Write features = cluster::Write::Put(
+        std::string(cluster::kFeaturesPath),
+        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature)}));
+    features.make_parents = true;
+    cluster_.ensemble.Commit({features});
+    cluster_.UseRealElections();
+    cluster_.CreateTopic("t", {1, 2, 3});
+    cluster_.Run(absl::Seconds(1));
+    for (int64_t i = 0; i < kRecords; ++i) Write();
+    cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
+  }
+  void Write() {
+    const std::string value = absl::StrFormat("record-%03d-%s", records_.size(), std::string(1000, 'x'));
+    const auto sent = cluster_.Send(value);
+    ASSERT_TRUE(cluster_.RunUntil([&] { return sent->answered; }));
+    ASSERT_TRUE(sent->acknowledged());
+    records_[sent->offset] = value;
+  }
+  static std::string SegmentOf(int64_t offset) { return absl::StrFormat("/data/t-0/%020d.log", offset / 3 * 3); }
+  size_t BatchBytes() { return cluster_.disk(3).Contents(SegmentOf(0)).size() / 3; }
+  void Flip(int32_t id, int64_t offset, size_t byte = 500) {
+    cluster_.disk(id).FlipBit(SegmentOf(offset), static_cast<size_t>(offset % 3) * batch_bytes_ + byte, 0);
+  }
+  // As a consumer's fetch does.
+  void Meet(int32_t id, int64_t offset) {
+    std::string out;
+    cluster_.Replica(id)->log()->DistrustPageCache();
+    ASSERT_TRUE(absl::IsDataLoss(cluster_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).status()));
+    cluster_.Replica(id)->CheckInSync();
+  }
+  void Stop(int32_t id) {
+    bool closed = false;
+    cluster_.at(id).replicas->CloseCleanly([&](const absl::Status& status) { closed = status.ok(); });
+    ASSERT_TRUE(cluster_.RunUntil([&] { return closed; }));
+    cluster_.Crash(id, sim::CrashKind::kKeepAll);
+  }
+  void Remove(int32_t id, int64_t offset) { ASSERT_TRUE(cluster_.disk(id).Remove(SegmentOf(offset)).ok()); }
+  void ExpectRepaired() {
+    cluster_.Run(absl::Seconds(10));
+    // Nothing has read a follower's old records.
+    for (int32_t id = 1; id <= 3; ++id) {
+      std::string out;
+      for (const auto& [offset, value] : records_)
+        cluster_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).IgnoreError();
+    }
+    cluster_.Run(absl::Seconds(10));
+    EXPECT_EQ(cluster_.State()->isr.size(), 3u);
+    Write();
+    for (int32_t id = 1; id <= 3; ++id) {
+      EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
+      EXPECT_EQ(cluster_.Log(id), records_) << "broker " << id;
+      EXPECT_TRUE(cluster_.at(id).replicas->quarantined().empty()) << "broker " << id;
+      EXPECT_EQ(cluster_.at(id).replicas->unacknowledged_losses(), 0u);
+    }
+  }
+
+  ReplicaCluster cluster_{1, 3, Options()};
+  std::map<int64_t, std::string> records_;
+  const size_t batch_bytes_ = 1082;
+};
+
+TEST_F(ReplicaRepairTest, ALeaderFetchesOneBatchAndKeepsLeading) {
+  ASSERT_EQ(BatchBytes(), batch_bytes_);
+  const cluster::PartitionState before = *cluster_.State();
+  for (const int64_t offset : {4, 14}) {
+    Flip(1, offset);
+    Meet(1, offset);
+  }
+  ExpectRepaired();
+  EXPECT_EQ(cluster_.State(), before);
+  EXPECT_LT(cluster_.repair_bytes, 3 * batch_bytes_);
+}
+
+TEST_F(ReplicaRepairTest, AnyByteOfAHeaderIsRepaired) {
+  for (size_t byte = 0; byte < kBatchHeaderBytes; ++byte) {
+    SCOPED_TRACE(byte);
+    const int64_t offset = 3 + static_cast<int64_t>(byte % 3);
+    Flip(2, offset, byte);
+    Meet(2, offset);
+    cluster_.Run(absl::Seconds(1));
+    ASSERT_EQ(cluster_.disk(2).Contents(SegmentOf(3)), cluster_.disk(1).Contents(SegmentOf(3)));
+  }
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, AllThreeLoseOtherRecordsAndFiles) {
+  for (int32_t id = 1; id <= 3; ++id) Stop(id);
+  Remove(1, 0);
+  Remove(1, 6);
+  Remove(1, 9);
+  Flip(2, 1);
+  Remove(2, 3);
+  Flip(2, 7);
+  cluster_.disk(3).Put(SegmentOf(9), cluster_.disk(3).Contents(SegmentOf(9)).substr(0, 1500));
+  Flip(3, 0);
+  Flip(3, 8);
+  for (int32_t id = 1; id <= 3; ++id) cluster_.Start(id);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, NobodyTruncatesWhileTheOnlyCopyIsAway) {
+  Stop(3);
+  for (const int32_t id : {1, 2}) Flip(id, 4);
+  for (const int32_t id : {1, 2}) Meet(id, 4);
+  cluster_.Run(absl::Seconds(20));
+  for (const int32_t id : {1, 2}) EXPECT_EQ(cluster_.Replica(id)->log()->end_offset(), kRecords);
+  cluster_.Start(3);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, ThePowerCanFailAtEverySyncOfARepair) {
+  cluster_.on_fatal = [](const absl::Status&) {};
+  cluster_.checks_invariants = false;
+  Stop(2);
+  for (const int64_t offset : {0, 6, 9}) Remove(2, offset);
+  uint64_t syncs = 0;
+  for (bool done = false; !done; ++syncs) {
+    ASSERT_LT(syncs, 200u);
+    cluster_.Start(2);
+    cluster_.disk(2).StopAfterSyncs(syncs);
+    cluster_.Run(absl::Seconds(1));
+    done = !cluster_.disk(2).stopped();
+    cluster_.Crash(2, sim::CrashKind::kAny);
+  }
+  EXPECT_GT(syncs, 3u);
+  cluster_.Start(2);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, ALostFirstSegmentIsRepairedFromTheStartOn) {
+  ASSERT_EQ(cluster_.Replica(1)->start().DeleteBelow(2), ErrorCode::kNone);
+  cluster_.Run(absl::Seconds(1));
+  records_.erase(records_.begin(), records_.find(2));
+  Stop(2);
+  Remove(2, 0);
+  cluster_.Start(2);
+  ExpectRepaired();
+  Stop(2);
+  cluster_.Start(2);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, AFollowerThatRejectsABatchMakesTheLeaderCheckItsActiveSegment) {
+  Stop(3);
+  Write();
+  Flip(1, kRecords);
+  cluster_.Start(3);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, ADamagedTailThatTheLeaderHasReplacedIsTruncated) {
+  for (const int32_t id : {2, 3}) cluster_.Crash(id);
+  cluster_.SetControllerAway(true);
+  cluster_.Send(std::string(1000, 'y'), /*acks=*/1, /*broker=*/1);
+  cluster_.Run(absl::Milliseconds(20));
+  Stop(1);
+  cluster_.SetControllerAway(false);
+  for (const int32_t id : {2, 3}) cluster_.Start(id);
+  cluster_.Run(absl::Seconds(20));
+  Write();
+  Flip(1, kRecords, 70);
+  cluster_.Start(1);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(1) != nullptr; }));
+  Meet(1, kRecords);
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(cluster_.Log(1), records_);
+}
+
+}  // namespace
+}  // namespace synod::broker::replication
