@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "broker/replication/follower.h"
+
 namespace synod::broker::replication {
 namespace {
 
@@ -175,7 +177,7 @@ protocol::FetchRequest Fetcher::BuildRequest() {
     if (request.topics.empty() || request.topics.back().topic_id != key.first) {
       request.topics.emplace_back().topic_id = key.first;
     }
-    request.topics.back().partitions.push_back(followed.partition->NextFetch());
+    request.topics.back().partitions.push_back(followed.partition->follower().NextFetch());
     request.topics.back().partitions.back().partition_max_bytes =
         followed.reserved > 0 ? followed.reserved : std::max(options.replica_fetch_max_bytes, share);
     followed.phase = Phase::kTold;
@@ -231,26 +233,26 @@ void Fetcher::TakeAll(uint64_t number, const protocol::Fetched& answer) {
       if (found == followed_.end()) continue;
       Followed& followed = found->second;
       if (followed.phase != Phase::kTold || followed.told_in > number) continue;
-      const Partition::Taken taken = followed.partition->Take(partition, answer.buffer);
+      const Taken taken = followed.partition->follower().Take(partition, answer.buffer);
       if (partition.error_code == 0) {
         failures_.OnPartitionSucceeded(key);
-      } else if (taken == Partition::Taken::kRefused) {
+      } else if (taken == Taken::kRefused) {
         failures_.OnPartitionFailed(key, followed.partition->name(), static_cast<ErrorCode>(partition.error_code));
       }
-      if (taken != Partition::Taken::kNothing && followed.reserved > 0) {
+      if (taken != Taken::kNothing && followed.reserved > 0) {
         const auto received = static_cast<int64_t>(partition.records.value_or("").size());
         parts_.throttle->Charge(received - std::exchange(followed.reserved, 0));
       }
-      const absl::Duration pause = taken == Partition::Taken::kNoRoom ? kNoRoomPause : kPause;
+      const absl::Duration pause = taken == Taken::kNoRoom ? kNoRoomPause : kPause;
       switch (taken) {
-        case Partition::Taken::kNothing:
+        case Taken::kNothing:
           break;
-        case Partition::Taken::kAppended:
-        case Partition::Taken::kMoved:
+        case Taken::kAppended:
+        case Taken::kMoved:
           TellWhenSynced(key, &followed);
           break;
-        case Partition::Taken::kRefused:
-        case Partition::Taken::kNoRoom:
+        case Taken::kRefused:
+        case Taken::kNoRoom:
           Enter(key, &followed, Phase::kPaused);
           parts_.deadlines->After(pause, scope_.Bind([this, key, turn = followed.turn] {
             auto paused = followed_.find(key);

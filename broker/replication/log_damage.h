@@ -19,12 +19,12 @@ namespace synod::broker::replication {
 // Invariant: a bad segment is given up only if it failed again after the leader had delivered its records.
 class LogDamage {
  public:
-  // Both must outlive it.
-  LogDamage(Partition* partition, Surroundings* surroundings)
+  // All must outlive it.
+  LogDamage(Partition* partition, ReplicaLog* replica_log, Surroundings* surroundings)
       : partition_(*partition),
         surroundings_(*surroundings),
-        repair_(partition, surroundings),
-        unproven_end_(partition->log()->end_offset()) {}
+        repair_(partition, replica_log, surroundings),
+        unproven_end_(replica_log->log()->end_offset()) {}
   LogDamage(const LogDamage&) = delete;
 
   // The first offset that is corrupt or in a bad segment; -1: none, or its repair is promising.

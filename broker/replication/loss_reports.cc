@@ -8,6 +8,7 @@
 #include "broker/cluster/link_image.h"
 #include "broker/replication/directories/log_directory.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/follower.h"
 #include "broker/replication/replica_rewind.h"
 
 namespace synod::broker::replication {
@@ -48,7 +49,7 @@ bool RewindPermitted(const Partition& partition) {
 
 bool ReportTruncation(const Partition& partition, int64_t offset) {
   const log::PartitionLog& log = *partition.log();
-  if (offset >= log.end_offset()) return true;
+  if (offset >= log.end_offset() || partition.follower().diverged_by_compaction()) return true;
   if (partition.unacknowledged_from() >= 0 && offset >= partition.unacknowledged_from()) return true;
   cluster::Loss loss = LossOfReplica(cluster::kTruncatedLoss, partition, offset, log.end_offset(), log.last_epoch());
   loss.reason = absl::StrCat("the leader lacks these records, which ",

@@ -4,15 +4,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/mixed_cluster.h"
-#include "broker/log/invariant.h"
-#include "broker/log/shortage.h"
+#include "broker/replication/follower.h"
 #include "broker/replication/log_damage.h"
-#include "broker/replication/quarantine/tail_copy.h"
 #include "broker/replication/replica_rewind.h"
 #include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
-#include "coordinator/base/log.h"
-#include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
 namespace {
@@ -42,59 +38,45 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
     : surroundings_(surroundings),
       name_(std::move(name)),
       directory_(directory),
-      log_(std::move(log)),
-      high_watermark_(
-          std::clamp(std::max(high_watermark, log_->settled_offset()), log_->start_offset(), log_->end_offset())),
-      reported_(reported.value_or(high_watermark_ > 0)),
-      damage_(std::make_unique<LogDamage>(this, surroundings)),
-      rewind_(std::make_unique<ReplicaRewind>(this)),
-      start_(std::make_unique<ReplicaStart>(this)) {
-  if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events)) TruncateTo(*corrupt);
-  log_->SettleMarkers(high_watermark_);
+      replica_log_(this, surroundings, std::move(log), high_watermark,
+                   [this] { role_ == Role::kFollower ? surroundings_->on_moved(this) : Settle(); }),
+      reported_(reported.value_or(replica_log_.high_watermark() > 0)),
+      follower_(std::make_unique<Follower>(this, &replica_log_, surroundings)),
+      rewind_(std::make_unique<ReplicaRewind>(this, &replica_log_)),
+      start_(std::make_unique<ReplicaStart>(this, &replica_log_, surroundings)) {
+  if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events))
+    replica_log_.TruncateTo(*corrupt);
+  replica_log_.log()->SettleMarkers(replica_log_.high_watermark());
 }
 
 Partition::~Partition() { Retire(); }
 
 void Partition::Retire() {
   if (std::exchange(retired_, true)) return;
-  syncs_.Cancel();
-  tail_copy_.reset();
+  replica_log_.syncs().Cancel();
+  replica_log_.CancelSetAside();
   Rest();
-  Notify(PartitionObserver::Change::kGone);
-  observers_.clear();
-  directory_->syncs()->Forget(log_.get());
+  replica_log_.Notify(PartitionObserver::Change::kGone);
+  directory_->syncs()->Forget(log());
 }
 
 void Partition::ReplaceLog(LogDirectory* directory, std::unique_ptr<log::PartitionLog> log) {
-  tail_copy_.reset();
-  damage_->Reset();
   reported_ = MayHaveReported();
+  replica_log_.Replace(std::move(log));
   directory_ = directory;
-  log_ = std::move(log);
-  log_->SettleMarkers(high_watermark_);
   BeginOwnEpoch();
   // Whoever waited for a sync of the old log is not called.
   if (role_ == Role::kFollower) surroundings_->on_moved(this);
   Sync([this] { OnSynced(); });
 }
 
-int64_t Partition::own_offset() const { return needs_sync_ ? syncs_.DurableOffset() : log_->end_offset(); }
-
 bool Partition::MayHaveReported() const {
-  return reported_ || own_offset() > 0 || (!surroundings_->options->sync_before_ack && high_watermark_ > 0);
+  return reported_ || own_offset() > 0 || (!surroundings_->options->sync_before_ack && high_watermark() > 0);
 }
 
 int64_t Partition::ReadLimit(Isolation isolation) const {
-  if (isolation == Isolation::kReplica) return log_->end_offset();
-  return isolation == Isolation::kReadCommitted ? last_stable_offset() : high_watermark_;
-}
-
-void Partition::FatalUnlessShortage(absl::Status status) {
-  ++rewrites_;
-  if (log::IsShortage(status)) return;
-  if (log::IsBrokenInvariant(status)) return Break(std::move(status));
-  log_dead_ = true;
-  directory_->Fail(absl::Status(status.code(), absl::StrCat(name_.ToString(), ": ", status.message())));
+  if (isolation == Isolation::kReplica) return log()->end_offset();
+  return isolation == Isolation::kReadCommitted ? last_stable_offset() : high_watermark();
 }
 
 void Partition::LogInfo(std::string kind, std::string detail) {
@@ -102,60 +84,31 @@ void Partition::LogInfo(std::string kind, std::string detail) {
 }
 
 void Partition::Sync(absl::AnyInvocable<void()> done) {
-  if (Intact()) syncs_.Sync(std::move(done));
+  if (replica_log_.Intact()) replica_log_.syncs().Sync(std::move(done));
 }
 
 void Partition::CheckpointIfDue() {
-  if (syncs_.RequestCheckpoint()) Sync([this] { OnSynced(); });
+  if (replica_log_.syncs().RequestCheckpoint()) Sync([this] { OnSynced(); });
 }
 
 // ---- invariants ----
 
-absl::Status Partition::Verify(int64_t high_watermark) const {
-  SYNOD_RETURN_IF_ERROR(log_->Verify());
-  const int64_t start = log_->start_offset();
-  const int64_t end = log_->end_offset();
-  SYNOD_VERIFY(start <= high_watermark && high_watermark <= end, "high watermark ", high_watermark, ", offsets ", start,
-               " to ", end);
-  return absl::OkStatus();
-}
-
-bool Partition::Intact(int64_t high_watermark) {
-  if (broken() || log_dead_) return !broken();
-  if (absl::Status status = Verify(high_watermark); !status.ok()) Break(std::move(status));
-  return !broken();
-}
-
-void Partition::Break(absl::Status why) {
-  if (broken()) return;
-  broken_ = std::move(why);
-  SLOG_ERROR(
-      "{} is offline until this broker restarts: {}. This is a bug in Synod; copy {} and report it. See docs/disks.md",
-      name_.ToString(), std::string(broken_.message()), directory_->PathOf(name_));
-  directory_->syncs()->Forget(log_.get());
-  surroundings_->on_broken(this);
-}
-
 void Partition::CheckInvariants() const {
-  SYNOD_CHECK(!broken()) << name_.ToString() << ": " << broken_;
-  if (log_dead_) return;
-  const absl::Status verified = Verify(high_watermark_);
-  SYNOD_CHECK(verified.ok()) << name_.ToString() << ": " << verified;
-  log_->CheckInvariants();
+  replica_log_.CheckInvariants();
+  if (replica_log_.dead()) return;
   directory_->syncs()->CheckInvariants();
-  SYNOD_CHECK(log_->start_offset() <= last_stable_offset() && last_stable_offset() <= high_watermark_);
+  SYNOD_CHECK(log()->start_offset() <= last_stable_offset() && last_stable_offset() <= high_watermark());
   SYNOD_CHECK_EQ(role_ == Role::kNone, leader_ == kNoBroker);
   SYNOD_CHECK_EQ(role_ == Role::kLeader, leadership_.has_value());
-  for (size_t i = 0; i < observers_.size(); ++i) SYNOD_CHECK_EQ(observers_[i]->place_, i);
   if (!leadership_.has_value()) {
     SYNOD_CHECK(waits_.empty() && deletion_waits_.empty());
     return;
   }
-  leadership_->CheckInvariants(log_->end_offset());
-  SYNOD_CHECK_EQ(leadership_->high_watermark(), high_watermark_);
+  leadership_->CheckInvariants(log()->end_offset());
+  SYNOD_CHECK_EQ(leadership_->high_watermark(), high_watermark());
   SYNOD_CHECK_EQ(leadership_->state().leader_epoch.value(), epoch_.value());
-  SYNOD_CHECK_LE(log_->last_epoch().value(), epoch_.value());
-  SYNOD_CHECK(waits_.empty() || waits_.begin()->first.first > high_watermark_) << "a producer was not answered";
+  SYNOD_CHECK_LE(log()->last_epoch().value(), epoch_.value());
+  SYNOD_CHECK(waits_.empty() || waits_.begin()->first.first > high_watermark()) << "a producer was not answered";
 }
 
 // ---- roles ----
@@ -172,31 +125,31 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
     return MaybeWantChange();
   }
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
-  if (!assignment.linked) log_->BeginEpoch(state.leader_epoch);
-  tail_copy_.reset();
-  damage_->repair().Begin();
+  if (!assignment.linked) log()->BeginEpoch(state.leader_epoch);
+  replica_log_.CancelSetAside();
+  replica_log_.damage().repair().Begin();
   rewind_->OnLeading();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
-                                          log_->end_offset(), ", ISR ", ToString(state.isr)));
+                                          log()->end_offset(), ", ISR ", ToString(state.isr)));
   }
   OnCandidate();
   role_ = Role::kLeader;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
-  leader_high_watermark_ = 0;
+  follower_->OnNewRole();
   ++surroundings_->counts.leaderships;
-  const int64_t end = log_->end_offset();
+  const int64_t end = log()->end_offset();
   unacknowledged_from_ = std::min(unacknowledged_from(), end);
   leadership_.emplace(state.leader,
                       Leadership::Beginning{.state = state,
                                             .epoch_start = end,
                                             .synced_offset = own_offset(),
-                                            .high_watermark = high_watermark_,
+                                            .high_watermark = high_watermark(),
                                             .now = surroundings_->clock->Monotonic(),
                                             .lag_time_max = surroundings_->options->replica_lag_time_max,
-                                            .last_epoch = log_->last_epoch(),
-                                            .log_start = log_->start_offset(),
+                                            .last_epoch = log()->last_epoch(),
+                                            .log_start = log()->start_offset(),
                                             .unacknowledged_from = unacknowledged_from_},
                       std::move(assignment));
   if (!IsSynced()) {
@@ -205,28 +158,25 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
       MaybeWantChange();  // it cannot become the sole in-sync replica before this sync
     });
   }
-  Notify(PartitionObserver::Change::kRole);
+  replica_log_.Notify(PartitionObserver::Change::kRole);
   Settle();
   MaybeWantChange();
 }
 
 void Partition::Follow(const cluster::PartitionState& state) {
-  listed_in_sync_ = std::find(state.isr.begin(), state.isr.end(), surroundings_->options->id) != state.isr.end();
-  unclean_epoch_ = state.unclean_epoch;
-  damage_->repair().Begin();
-  CutDamage();
+  follower_->OnState(state);
   if (role_ == Role::kFollower && epoch_ == state.leader_epoch) return;
   if (leader_ != state.leader) {
     LogInfo(absl::StrCat("became follower of broker ", state.leader.value()),
-            absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ", log_->end_offset()));
+            absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ", log()->end_offset()));
   }
   role_ = Role::kFollower;
   leader_ = state.leader;
   epoch_ = state.leader_epoch;
-  leader_high_watermark_ = 0;
+  follower_->OnNewRole();
   StopLeading();
-  syncs_.SyncStart();
-  Notify(PartitionObserver::Change::kRole);
+  replica_log_.syncs().SyncStart();
+  replica_log_.Notify(PartitionObserver::Change::kRole);
 }
 
 void Partition::Rest() {
@@ -234,11 +184,11 @@ void Partition::Rest() {
   role_ = Role::kNone;
   leader_ = kNoBroker;
   StopLeading();
-  Notify(PartitionObserver::Change::kRole);
+  replica_log_.Notify(PartitionObserver::Change::kRole);
 }
 
 void Partition::BeginOwnEpoch() {
-  if (role_ == Role::kLeader && !linked() && log_->last_epoch() < epoch_) log_->BeginEpoch(epoch_);
+  if (role_ == Role::kLeader && !linked() && log()->last_epoch() < epoch_) log()->BeginEpoch(epoch_);
 }
 
 void Partition::StopLeading() {
@@ -258,23 +208,39 @@ ErrorCode Partition::CheckLeader(int32_t asked) const {
 
 log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open() || !replica_log_.Intact()) return {.error = ErrorCode::kKafkaStorageError};
   // Producers retry after this error, so one that comes early waits for the promotion.
   if (linked()) return {ErrorCode::kNotEnoughReplicas, "the topic awaits `synod link promote`, or is being restored"};
-  if (log_->settings().read_only) return {ErrorCode::kNotEnoughReplicas, "the topic has synod.read.only=true"};
-  return FinishAppend(log_->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
+  if (log()->settings().read_only) return {ErrorCode::kNotEnoughReplicas, "the topic has synod.read.only=true"};
+  return FinishAppend(log()->AppendAsLeader(batch, epoch_, surroundings_->clock->WallMillis()), batch.bytes.size());
 }
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open() || !Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!directory_->is_open() || !replica_log_.Intact()) return {.error = ErrorCode::kKafkaStorageError};
   if (linked()) return {.error = ErrorCode::kPolicyViolation};
-  return FinishAppend(log_->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
+  return FinishAppend(log()->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
+}
+
+absl::Status Partition::AppendCopied(const OwnedBytes& batches) {
+  SYNOD_CHECK(linked());
+  if (!directory_->is_open() || !replica_log_.Intact()) return absl::UnavailableError("the log directory is offline");
+  const int64_t before = log()->end_offset();
+  // As for any leader that was elected while it was still copying a compacted log (B19).
+  absl::Status status = log()->purged_offset() > before ? log()->SetPurgedOffset(before) : absl::OkStatus();
+  if (status.ok()) status = log()->AppendAsFollower(batches, surroundings_->clock->WallMillis());
+  if (!status.ok() && !absl::IsInvalidArgument(status)) FinishAppend(status, 0);
+  // After a shortage, the first batches may be there.
+  if (log()->end_offset() > before && !replica_log_.dead() && linked()) {
+    leadership_->OnCopied(log()->end_offset());
+    FinishAppend(log::Appended{.base_offset = before}, 0);
+  }
+  return status;
 }
 
 log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes) {
   if (!appended.ok()) {
-    FatalUnlessShortage(appended.status());
+    replica_log_.Succeeded(appended.status());
     if (absl::IsResourceExhausted(appended.status())) {
       leadership_->OnDiskFull(surroundings_->clock->Monotonic());
       MaybeWantChange();
@@ -285,9 +251,9 @@ log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, si
   surroundings_->counts.produced_bytes += produced_bytes;
   leadership_->OnAppended(appended->base_offset, surroundings_->clock->Monotonic());
   if (leadership_->state().unused) MaybeWantChange();
-  Notify(PartitionObserver::Change::kAppended);
-  OnAppended();
-  if (needs_sync_) {
+  replica_log_.Notify(PartitionObserver::Change::kAppended);
+  replica_log_.OnAppended();
+  if (replica_log_.needs_sync()) {
     Sync([this] { OnSynced(); });
   } else {
     OnSynced();
@@ -296,7 +262,7 @@ log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, si
 }
 
 void Partition::OnSynced() {
-  if (!Intact() || !leadership_.has_value()) return;
+  if (!replica_log_.Intact() || !leadership_.has_value()) return;
   leadership_->OnSynced(own_offset());
   Settle();
 }
@@ -321,30 +287,44 @@ Partition::Wait Partition::WhenDeletedEverywhere(int64_t offset, absl::AnyInvoca
   return wait;
 }
 
+void Partition::WantStart(const AgreedStart& start, bool urgent) {
+  leadership_->WantStart(start, urgent);
+  if (!urgent) return;
+  MaybeWantChange();
+  Settle();
+}
+
+void Partition::OnSkippedTo(int64_t offset) {
+  leadership_->OnSkippedTo(offset, surroundings_->clock->Monotonic());
+  // As after an election, every waiting fetch must be judged again.
+  replica_log_.Notify(PartitionObserver::Change::kRole);
+}
+
 void Partition::Retain() {
-  if (!directory_->responsive() || !Intact()) return;
+  if (!directory_->responsive() || !replica_log_.Intact()) return;
   start_->Retain();
   if (!directory_->is_open() || broken()) return;
   Settle();
-  if (std::exchange(checkpointed_end_, log_->end_offset()) == log_->end_offset()) return;
-  log_->WantCheckpoint();
+  if (std::exchange(checkpointed_end_, log()->end_offset()) == log()->end_offset()) return;
+  log()->WantCheckpoint();
   Sync([this] { OnSynced(); });
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log_->settings().compact || compaction_held_ || rewind_->Pending() || !Intact()) return std::nullopt;
+  if (!log()->settings().compact || compaction_held_ || rewind_->Pending() || !replica_log_.Intact())
+    return std::nullopt;
   if (leadership_.has_value()) {
-    log_->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
+    log()->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {
-    log_->KeepTombstonesFrom(followers_recopy ? INT64_MAX : leader_purged_offset_);
+    log()->KeepTombstonesFrom(followers_recopy ? INT64_MAX : follower_->leader_purged_offset());
   }
-  auto compaction = log_->BeginCompaction(high_watermark_, surroundings_->clock->WallMillis());
+  auto compaction = log()->BeginCompaction(high_watermark(), surroundings_->clock->WallMillis());
   compacting_ = compaction.has_value();
   return compaction;
 }
 
 bool Partition::PollCompaction(std::function<void()> on_progress) {
-  compacting_ = !retired_ && directory_->is_open() && Intact() && log_->PollCompaction();
+  compacting_ = !retired_ && directory_->is_open() && replica_log_.Intact() && log()->PollCompaction();
   if (!compacting_ || !directory_->responsive()) return compacting_;
   Sync([this, on_progress = std::move(on_progress)] {
     OnSynced();
@@ -357,17 +337,16 @@ bool Partition::PollCompaction(std::function<void()> on_progress) {
 
 void Partition::Settle() {
   if (!leadership_.has_value()) return AnswerAll(ErrorCode::kNotLeaderOrFollower);
-  if (!Intact(std::max(high_watermark_, leadership_->high_watermark()))) return;
-  if (leadership_->high_watermark() > high_watermark_) {
-    high_watermark_ = leadership_->high_watermark();
-    log_->SettleMarkers(high_watermark_);
-    Notify(PartitionObserver::Change::kHighWatermark);
+  if (!replica_log_.Intact(std::max(high_watermark(), leadership_->high_watermark()))) return;
+  if (leadership_->high_watermark() > high_watermark()) {
+    replica_log_.RaiseHighWatermark(leadership_->high_watermark());
+    replica_log_.Notify(PartitionObserver::Change::kHighWatermark);
   }
   if (!waits_.empty()) {
     // In this order: what came below the high watermark in time has enough copies, whoever left since.
     const bool too_few = leadership_->under_min_insync();
     const int64_t replicated = leadership_->replicated_offset();
-    AnswerUpTo(&waits_, high_watermark_, ErrorCode::kNone);
+    AnswerUpTo(&waits_, high_watermark(), ErrorCode::kNone);
     if (too_few) AnswerUpTo(&waits_, replicated, ErrorCode::kNotEnoughReplicasAfterAppend);
   }
   if (!deletion_waits_.empty()) AnswerUpTo(&deletion_waits_, start_->low_watermark(), ErrorCode::kNone);
@@ -387,32 +366,16 @@ void Partition::AnswerAll(ErrorCode error) {
   AnswerUpTo(&deletion_waits_, INT64_MAX, error);
 }
 
-void Partition::Watch(PartitionObserver* observer) {
-  observer->place_ = observers_.size();
-  observers_.push_back(observer);
-}
-
-void Partition::Unwatch(PartitionObserver* observer) {
-  SYNOD_CHECK(observers_[observer->place_] == observer);
-  observers_[observer->place_] = observers_.back();
-  observers_[observer->place_]->place_ = observer->place_;
-  observers_.pop_back();
-}
-
-void Partition::Notify(PartitionObserver::Change change) {
-  for (PartitionObserver* observer : observers_) observer->OnChange(change);
-}
-
 // ---- leading: followers ----
 
 void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
                                   bool serves_consumers) {
   if (!leadership_.has_value()) return;
-  if (!start_->is_agreed() && offset >= high_watermark_ && !leadership_->InMaximalSet(follower) &&
-      cluster::MustStoreStartToJoin(leadership_->state(), follower, log_start_offset, log_->start_offset()))
+  if (!start_->is_agreed() && offset >= high_watermark() && !leadership_->InMaximalSet(follower) &&
+      cluster::MustStoreStartToJoin(leadership_->state(), follower, log_start_offset, log()->start_offset()))
     return;
-  const bool lost_some = offset < high_watermark_;
-  leadership_->OnFetched(follower, czxid, offset, log_start_offset, log_->end_offset(),
+  const bool lost_some = offset < high_watermark();
+  leadership_->OnFetched(follower, czxid, offset, log_start_offset, log()->end_offset(),
                          surroundings_->clock->Monotonic());
   if (serves_consumers) leadership_->OnServesConsumers(follower, czxid);
   Settle();
@@ -420,10 +383,10 @@ void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offs
 }
 
 void Partition::CheckInSync() {
-  damage_->WatchReadErrors();
-  damage_->repair().Begin();
-  if (role_ == Role::kFollower && damage_->from() >= 0) {
-    CutDamage();
+  replica_log_.damage().WatchReadErrors();
+  replica_log_.damage().repair().Begin();
+  if (role_ == Role::kFollower && replica_log_.damage().from() >= 0) {
+    follower_->CutDamage();
     surroundings_->on_moved(this);
   }
   if (!leadership_.has_value()) return;
@@ -434,8 +397,8 @@ void Partition::CheckInSync() {
 
 void Partition::MaybeWantChange() {
   if (!leadership_.has_value()) return;
-  leadership_->OnDamage(damage_->from() >= 0);
-  if (leadership_->WantsChange(log_->end_offset(), surroundings_->clock->Monotonic())) {
+  leadership_->OnDamage(replica_log_.damage().from() >= 0);
+  if (leadership_->WantsChange(log()->end_offset(), surroundings_->clock->Monotonic())) {
     surroundings_->on_wants_change(this);
   }
 }
@@ -443,16 +406,18 @@ void Partition::MaybeWantChange() {
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   if (!leadership_.has_value() || !directory_->is_open() || broken()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
-  if (leadership_->WantsToStandAlone(log_->end_offset(), now)) {
+  if (leadership_->WantsToStandAlone(log()->end_offset(), now)) {
     // A sole member that loses its directory may have had records, so the partition would wait for an operator (B10).
-    if (leadership_->state().isr.size() > 1 && !log_->RequireDurableDirectory())
-      return Sync([this] { MaybeWantChange(); }), std::nullopt;
-    if (!damage_->ProveOldRecords()) return std::nullopt;
+    if (leadership_->state().isr.size() > 1 && !log()->RequireDurableDirectory()) {
+      Sync([this] { MaybeWantChange(); });
+      return std::nullopt;
+    }
+    if (!replica_log_.damage().ProveOldRecords()) return std::nullopt;
   }
-  leadership_->OnDamage(damage_->from() >= 0);
-  std::optional<cluster::PartitionState> next = leadership_->BeginChange(log_->end_offset(), now);
+  leadership_->OnDamage(replica_log_.damage().from() >= 0);
+  std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
-    const char* const cause = damage_->from() >= 0 ? "the log is corrupt" : "the disk is full";
+    const char* const cause = replica_log_.damage().from() >= 0 ? "the log is corrupt" : "the disk is full";
     surroundings_->events->Add({name_.ToString(), absl::StrCat("resigning as leader (", cause, ")"), "", true});
   }
   return next;

@@ -92,7 +92,7 @@ void ReplicaRepair::OnAnswer(BrokerId source, int64_t from, const Answer& answer
   const ErrorCode error = answer.ok() ? static_cast<ErrorCode>((*answer)->error_code) : ErrorCode::kRequestTimedOut;
   bool differs = error == ErrorCode::kOffsetOutOfRange;
   if (error == ErrorCode::kNone) {
-    const absl::Status status = partition_.Repair((*answer)->records.value_or(""));
+    const absl::Status status = replica_log_.Repair((*answer)->records.value_or(""));
     if (partition_.retired() || round_ == nullptr) return;  // a disk error has closed it
     if (status.ok()) {
       repaired_from_ = repaired_from_ < 0 ? from : std::min(repaired_from_, from);

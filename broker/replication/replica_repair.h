@@ -24,9 +24,9 @@ namespace synod::broker::replication {
 // not have the same records. A leader that has lost them too, or does not answer, makes nobody truncate.
 class ReplicaRepair {
  public:
-  // Both must outlive it.
-  ReplicaRepair(Partition* partition, Surroundings* surroundings)
-      : partition_(*partition), surroundings_(*surroundings) {}
+  // All must outlive it.
+  ReplicaRepair(Partition* partition, ReplicaLog* replica_log, Surroundings* surroundings)
+      : partition_(*partition), replica_log_(*replica_log), surroundings_(*surroundings) {}
   ReplicaRepair(const ReplicaRepair&) = delete;
 
   // Begins a round if the log has damage and none is under way.
@@ -52,6 +52,7 @@ class ReplicaRepair {
   void EndRound(bool failed);
 
   Partition& partition_;
+  ReplicaLog& replica_log_;
   Surroundings& surroundings_;
   std::vector<BrokerId> unasked_;  // in this round; the last one is next
   bool failed_ = false;            // a round has, since the log was last intact

@@ -11,8 +11,6 @@
 namespace synod::broker::replication {
 namespace {
 
-using Taken = Partition::Taken;
-
 // Whether compaction has removed some of the records that would follow the offset `end`.
 bool HasCompactionGaps(std::string_view batches, int64_t end) {
   while (batches.size() >= kBatchHeaderBytes) {
@@ -44,10 +42,7 @@ bool ReplicaRewind::Pending() const {
                                 log().last_epoch() <= linked.rewind_epoch);
 }
 
-bool ReplicaRewind::Store(const log::RewindState& state) {
-  absl::Status status = log().SetRewindState(state);
-  return status.ok() || (partition_.FatalUnlessShortage(std::move(status)), false);
-}
+bool ReplicaRewind::Store(const log::RewindState& state) { return replica_log_.Succeeded(log().SetRewindState(state)); }
 
 bool ReplicaRewind::NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end) {
   log::RewindState state = log().rewind_state();
@@ -58,7 +53,7 @@ bool ReplicaRewind::NoteCompaction(std::string_view batches, int64_t their_compa
   } else if (state.compacted_offset == log::RewindState::kUnknownOffset && log().end_offset() >= their_end) {
     state.compacted_offset = std::max(their_compacted, their_end);
   }
-  return state == log().rewind_state() || (partition_.directory()->is_open() && partition_.Intact() && Store(state));
+  return state == log().rewind_state() || (partition_.directory()->is_open() && replica_log_.Intact() && Store(state));
 }
 
 std::optional<bool> ReplicaRewind::CompactionReaches(int64_t offset) {
@@ -68,16 +63,15 @@ std::optional<bool> ReplicaRewind::CompactionReaches(int64_t offset) {
   if (reaches.ok()) return *reaches;
   SLOG_WARN_LIMITED("{}: cannot rewind the log yet: {}", partition_.name().ToString(),
                     std::string(reaches.status().message()));
-  if (!log::IsReadError(reaches.status())) partition_.FatalUnlessShortage(reaches.status());
+  if (!log::IsReadError(reaches.status())) replica_log_.Succeeded(reaches.status());
   return std::nullopt;
 }
 
 bool ReplicaRewind::Restart(int64_t offset, const log::RewindState& state) {
-  if (!partition_.SetAside(log().start_offset())) return false;
+  if (!replica_log_.SetAside(log().start_offset())) return false;
   const bool unchanged = log().start_offset() == offset && log().end_offset() == offset;
-  if (!unchanged && partition_.StartAnewAt(offset, "synod link rewind copies it again") != Taken::kMoved) return false;
-  if (absl::Status status = log().purged_offset() > 0 ? log().SetPurgedOffset(0) : absl::OkStatus(); !status.ok())
-    return partition_.FatalUnlessShortage(std::move(status)), false;
+  if (!unchanged && !replica_log_.StartAnewAt(offset, "synod link rewind copies it again")) return false;
+  if (log().purged_offset() > 0 && !replica_log_.Succeeded(log().SetPurgedOffset(0))) return false;
   return Store(state);
 }
 
@@ -88,7 +82,7 @@ bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch ep
                     log().last_epoch() == permit.rewind_epoch;
   if (!restarts && !cuts) return true;
   partition_.Rest();
-  if (!partition_.directory()->is_open() || !partition_.Intact()) return false;
+  if (!partition_.directory()->is_open() || !replica_log_.Intact()) return false;
   const int64_t start = log().start_offset(), offset = permit.rewind_offset;
   const cluster::LogPosition end{log().last_epoch(), log().end_offset()};
   const std::optional<bool> whole = restarts && !partition_.compacting() ? true : CompactionReaches(offset);
@@ -102,18 +96,17 @@ bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch ep
   } else {
     // A truncation cannot keep what follows a corrupt header.
     const int64_t damaged = log().damaged_from();
-    if (!partition_.SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
+    if (!replica_log_.SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
     partition_.LogInfo("truncating the log (synod link rewind)",
                        absl::StrCat("from offset ", end.offset, " to ", offset));
-    if (offset < start ? partition_.StartAnewAt(offset, "synod link rewind") != Taken::kMoved
-                       : !partition_.TruncateTo(offset))
+    if (offset < start ? !replica_log_.StartAnewAt(offset, "synod link rewind") : !replica_log_.TruncateTo(offset))
       return false;
   }
   if (start < end.offset) ReportRewind(partition_, std::max(start, log().end_offset()), end);
   return true;
 }
 
-Partition::Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
+Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::Partitions& answer) {
   following_ =
       answer.rewound_in >= 0 && answer.restarted_in >= 0 && answer.rewound_in != log().rewind_state().rewound_in;
   if (!following_) return Taken::kNothing;
@@ -129,7 +122,7 @@ Partition::Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::P
     return following_ ? Taken::kRefused : Taken::kMoved;
   }
   // After a crash the high watermark does not show that these records were committed.
-  if (diverging.has_value()) return partition_.SetAside(cut) ? Taken::kNothing : Taken::kRefused;
+  if (diverging.has_value()) return replica_log_.SetAside(cut) ? Taken::kNothing : Taken::kRefused;
   state.rewound_in = answer.rewound_in;
   following_ = !Store(state);
   return following_ ? Taken::kRefused : Taken::kNothing;

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "broker/cluster/link_znodes.h"
+#include "broker/replication/follower.h"
 #include "broker/replication/partition.h"
 
 namespace synod::broker::replication {
@@ -16,13 +17,13 @@ int64_t CommonEnd(const log::PartitionLog& log, LeaderEpoch epoch, int64_t end_o
 // Loop thread only. The partition owns it. What must survive a restart is in the log's RewindState.
 class ReplicaRewind {
  public:
-  explicit ReplicaRewind(Partition* partition) : partition_(*partition) {}
+  ReplicaRewind(Partition* partition, ReplicaLog* replica_log) : partition_(*partition), replica_log_(*replica_log) {}
 
   // Applies a permit before the replica leads in `epoch`: rests, sets records aside (B28), and truncates or empties the
   // log. False: call again later.
   bool Apply(const cluster::LinkedPartition& permit, LeaderEpoch epoch);
   // Follows a rewind of the leader. kNothing: the rest of the answer applies.
-  Partition::Taken Take(const protocol::FetchResponse::Responses::Partitions& answer);
+  Taken Take(const protocol::FetchResponse::Responses::Partitions& answer);
   // The leader has applied a permit, and this replica has yet to.
   bool following() const { return following_; }
   void OnLeading() { following_ = false; }
@@ -42,6 +43,7 @@ class ReplicaRewind {
   bool Store(const log::RewindState& state);
 
   Partition& partition_;
+  ReplicaLog& replica_log_;
   bool following_ = false;
 };
 

@@ -35,11 +35,7 @@ bool ReplicaStart::MarkMissingFrom(int64_t from) {
   if (!Lacks(from)) return true;
   SLOG_ERROR("{}: offsets {} to {} are missing here, although nobody has deleted them", partition_.name().ToString(),
              from, log().start_offset() - 1);
-  ++partition_.rewrites_;
-  absl::Status status = log().LowerStart(from);
-  if (status.ok()) return true;
-  partition_.FatalUnlessShortage(std::move(status));
-  return false;
+  return replica_log_.LowerStart(from);
 }
 
 bool ReplicaStart::IsBehind() const {
@@ -47,27 +43,19 @@ bool ReplicaStart::IsBehind() const {
 }
 
 bool ReplicaStart::Apply() {
-  if (!partition_.directory()->is_open() || !partition_.Intact()) return offset() <= log().start_offset();
+  if (!partition_.directory()->is_open() || !replica_log_.Intact()) return offset() <= log().start_offset();
   // Only a leader of an earlier epoch can be behind the agreed start.
   if (offset() > partition_.high_watermark() && partition_.role() == Partition::Role::kLeader) partition_.Rest();
   // After a shortage the records still go, and pending() has the value stored later.
-  if (agreed_.start != log().stored_start().start) {
-    if (absl::Status status = log().SetStoredStart(agreed_); !status.ok())
-      partition_.FatalUnlessShortage(std::move(status));
-  }
+  if (agreed_.start != log().stored_start().start) replica_log_.Succeeded(log().SetStoredStart(agreed_));
   if (!partition_.directory()->is_open()) return false;
-  if (offset() > log().end_offset())
-    return partition_.StartAnewAt(offset(), "all its records were deleted") == Partition::Taken::kMoved;
+  if (offset() > log().end_offset()) return replica_log_.StartAnewAt(offset(), "all its records were deleted");
   return offset() <= log().start_offset() || RaiseTo(offset());
 }
 
 bool ReplicaStart::RaiseTo(int64_t offset) {
   const int64_t bytes = log().size_bytes();
-  absl::Status status = log().RaiseStart(offset);
-  if (!status.ok()) {
-    partition_.FatalUnlessShortage(std::move(status));
-    return false;
-  }
+  if (!replica_log_.Succeeded(log().RaiseStart(offset))) return false;
   if (in_force_ && log().size_bytes() < bytes) {
     partition_.LogInfo("deleted segments (log start offset)",
                        absl::StrCat(bytes - log().size_bytes(), " bytes; the log starts at offset ", offset));
@@ -77,12 +65,9 @@ bool ReplicaStart::RaiseTo(int64_t offset) {
 }
 
 void ReplicaStart::OnRaised() {
-  if (log().start_offset() > partition_.high_watermark_) {
-    partition_.high_watermark_ = log().start_offset();
-    log().SettleMarkers(partition_.high_watermark_);
-  }
-  partition_.syncs_.SyncStart();
-  partition_.Notify(PartitionObserver::Change::kStart);
+  if (log().start_offset() > partition_.high_watermark()) replica_log_.RaiseHighWatermark(log().start_offset());
+  replica_log_.syncs().SyncStart();
+  replica_log_.Notify(PartitionObserver::Change::kStart);
 }
 
 void ReplicaStart::LogDeletion(const log::DeletedSegments& deleted) {
@@ -95,15 +80,14 @@ void ReplicaStart::LogDeletion(const log::DeletedSegments& deleted) {
 void ReplicaStart::Retain() {
   const int64_t start = log().start_offset();
   if (pending() && partition_.role() != Partition::Role::kNone && (offset() > log().end_offset() || !Apply())) return;
-  const int64_t now_ms = partition_.surroundings_->clock->WallMillis();
+  const int64_t now_ms = surroundings_.clock->WallMillis();
   absl::StatusOr<log::DeletedSegments> deleted;
   // A replica that has had no role yet does not know whether the feature is in force.
   if (in_force_ || partition_.epoch() == kNoEpoch) {
     const log::Expiry expiry = log().FindExpired(partition_.high_watermark(), now_ms);
     const bool full = partition_.directory()->log_files()->space()->full();
-    if (partition_.leadership_.has_value() && expiry.offset > offset()) {
-      partition_.leadership_->WantStart({.offset = expiry.offset}, /*urgent=*/full);
-      if (full) partition_.MaybeWantChange();
+    if (partition_.leadership() != nullptr && expiry.offset > offset()) {
+      partition_.WantStart({.offset = expiry.offset}, /*urgent=*/full);
       if (*expiry.cause != '\0') {
         partition_.LogInfo(absl::StrCat("records expired (", expiry.cause, ")"),
                            absl::StrCat("the log will start at offset ", expiry.offset));
@@ -116,39 +100,34 @@ void ReplicaStart::Retain() {
   } else {
     deleted = log().Retain(partition_.high_watermark(), now_ms);
   }
-  if (!deleted.ok()) return partition_.FatalUnlessShortage(deleted.status());
+  if (!replica_log_.Succeeded(deleted.status())) return;
   LogDeletion(*deleted);
   if (log().start_offset() == start) return;
   OnRaised();
   // Otherwise the leader would go on sending consumers here for the deleted records.
-  if (partition_.role() == Partition::Role::kFollower && partition_.surroundings_->options->rack_aware_fetch)
-    partition_.surroundings_->on_moved(&partition_);
+  if (partition_.role() == Partition::Role::kFollower && surroundings_.options->rack_aware_fetch)
+    surroundings_.on_moved(&partition_);
 }
 
 void ReplicaStart::Propose() {
   const Leadership* const leadership = partition_.leadership();
-  if (leadership != nullptr && leadership->WantsToMoveStart(partition_.surroundings_->clock->Monotonic()))
-    partition_.surroundings_->on_wants_change(&partition_);
+  if (leadership != nullptr && leadership->WantsToMoveStart(surroundings_.clock->Monotonic()))
+    surroundings_.on_wants_change(&partition_);
 }
 
 // ---- leading ----
 
-// Also in a mixed cluster, so that the first agreed start includes what was just deleted.
-void ReplicaStart::Want(const AgreedStart& start) {
-  partition_.leadership_->WantStart(start, /*urgent=*/true);
-  partition_.MaybeWantChange();
-}
-
 ErrorCode ReplicaStart::DeleteBelow(int64_t offset) {
-  if (!partition_.Intact()) return ErrorCode::kKafkaStorageError;
+  if (!replica_log_.Intact()) return ErrorCode::kKafkaStorageError;
   if (partition_.linked()) return ErrorCode::kPolicyViolation;
   if (offset > partition_.high_watermark()) return ErrorCode::kOffsetOutOfRange;
   const bool deletes = offset > log().start_offset();
   if (deletes && !in_force_ && !RaiseTo(offset)) return ErrorCode::kKafkaStorageError;
   if (deletes)
     partition_.LogInfo("deleted records (DeleteRecords request)", absl::StrCat("the log starts at offset ", offset));
-  partition_.syncs_.SyncStart();
-  Want({.offset = offset, .deleted = offset});
+  replica_log_.syncs().SyncStart();
+  // Also in a mixed cluster, so that the first agreed start includes what was just deleted.
+  partition_.WantStart({.offset = offset, .deleted = offset}, /*urgent=*/true);
   return ErrorCode::kNone;
 }
 
@@ -163,37 +142,33 @@ int64_t ReplicaStart::low_watermark() const {
 
 void ReplicaStart::FollowSource(int64_t offset) {
   SYNOD_CHECK(partition_.linked());
-  if (!partition_.directory()->is_open() || !partition_.Intact()) return;
+  if (!partition_.directory()->is_open() || !replica_log_.Intact()) return;
   if (offset > log().end_offset()) {
     // The link goes on at once. The followers keep their logs until the start is agreed.
-    if (partition_.StartAnewAt(offset, "the link's source starts after its end") != Partition::Taken::kMoved) return;
-    partition_.leadership_->OnSkippedTo(offset, partition_.surroundings_->clock->Monotonic());
-    // As after an election, every waiting fetch must be judged again.
-    partition_.Notify(PartitionObserver::Change::kRole);
+    if (!replica_log_.StartAnewAt(offset, "the link's source starts after its end")) return;
+    partition_.OnSkippedTo(offset);
   } else {
     offset = std::min(offset, partition_.high_watermark());
     if (offset <= (in_force_ ? this->offset() : log().start_offset())) return;
     if (!in_force_ && !RaiseTo(offset)) return;
   }
-  Want({.offset = offset});
-  partition_.Settle();
+  partition_.WantStart({.offset = offset}, /*urgent=*/true);
 }
 
 // ---- following ----
 
-Partition::Taken ReplicaStart::TakeOutOfRange(int64_t leader_start) {
+Taken ReplicaStart::TakeOutOfRange(int64_t leader_start) {
   if (!in_force_ || log().start_offset() == log().end_offset() || log().end_offset() <= offset())
-    return partition_.StartAnewAt(leader_start);
+    return MovedIf(replica_log_.StartAnewAt(leader_start));
   SLOG_INFO_LIMITED(
       "{}: the leader's log starts at offset {}, above the agreed start {}, so this replica keeps its records and "
       "waits. "
       "If that lasts, see \"Missing segments\" in docs/runbooks.md",
       partition_.name().ToString(), leader_start, offset());
-  return Partition::Taken::kRefused;
+  return Taken::kRefused;
 }
 
-Partition::Taken ReplicaStart::TakeLeaderStart(int64_t leader_start) {
-  using Taken = Partition::Taken;
+Taken ReplicaStart::TakeLeaderStart(int64_t leader_start) {
   if (!in_force_) {
     const int64_t start = cluster::StartToFollow(leader_start, log().end_offset());
     if (start <= log().start_offset()) return Taken::kNothing;

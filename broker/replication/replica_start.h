@@ -7,6 +7,7 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/agreed_start.h"
 #include "broker/model/error_code.h"
+#include "broker/replication/follower.h"
 #include "broker/replication/partition.h"
 
 namespace synod::broker::replication {
@@ -16,7 +17,8 @@ namespace synod::broker::replication {
 // link skips ahead. No other replica follows those exceptions.
 class ReplicaStart {
  public:
-  explicit ReplicaStart(Partition* partition) : partition_(*partition) {}
+  ReplicaStart(Partition* partition, ReplicaLog* replica_log, Surroundings* surroundings)
+      : partition_(*partition), replica_log_(*replica_log), surroundings_(*surroundings) {}
 
   // Call before the replica leads or follows under `state`. Deletions and a new leader epoch take effect at once, and
   // expiry with the next Retain. False: the log must start again, and cannot yet.
@@ -43,15 +45,15 @@ class ReplicaStart {
 
   // ---- following ----
   // The leader's log starts after the end of this one.
-  Partition::Taken TakeOutOfRange(int64_t leader_start);
+  Taken TakeOutOfRange(int64_t leader_start);
   // The leader has accepted this log's offset. kNothing: there is nothing to do.
-  Partition::Taken TakeLeaderStart(int64_t leader_start);
+  Taken TakeLeaderStart(int64_t leader_start);
 
  private:
   log::PartitionLog& log() const { return *partition_.log(); }
   // The log is the leader's as far as the agreed start. Otherwise it may have records that must be set aside first
   // (B28).
-  bool IsLeadersLog() const { return in_sync_ || partition_.agreed_in_ == agreed_.epoch; }
+  bool IsLeadersLog() const { return in_sync_ || partition_.follower().agreed_in() == agreed_.epoch; }
   bool Lacks(int64_t offset) const { return offset < log().start_offset() && log().size_bytes() > 0; }
   // The records from there to the log's start become damage. False: it failed.
   bool MarkMissingFrom(int64_t from);
@@ -60,10 +62,11 @@ class ReplicaStart {
   // Moves this log's start, and tells whoever cares. False: it failed.
   bool RaiseTo(int64_t offset);
   void OnRaised();
-  void Want(const AgreedStart& start);
   void LogDeletion(const log::DeletedSegments& deleted);
 
   Partition& partition_;
+  ReplicaLog& replica_log_;
+  Surroundings& surroundings_;
   StoredStart agreed_;  // by the last state that had one
   bool has_had_state_ = false;
   bool in_force_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/log/shortage.h"
+#include "broker/replication/follower.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
@@ -209,7 +210,7 @@ void Replicas::Update(const TopicPartition& name) {
     if (!progress_.complete()) return roles_.Rest(hosted);
     // The leader of this epoch may still count on what this replica has reported, and add it to the in-sync set (B21).
     const bool reported = info != nullptr && topic->id == hosted->topic_id() && parts_.image->trusted(name) &&
-                          info->state.has_value() && hosted->MayJoinIn(info->state->leader_epoch);
+                          info->state.has_value() && hosted->follower().MayJoinIn(info->state->leader_epoch);
     if (reported || offline_.ClosedInThisEpoch(name)) return roles_.Rest(hosted);
     Drop(name);
     hosted = nullptr;

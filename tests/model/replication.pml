@@ -356,7 +356,7 @@ proctype leader() {
   od
 }
 
-/* ---- Every replica (broker/replication/partition_following.cc) ---- */
+/* ---- Every replica (broker/replication/follower.cc) ---- */
 
 #define next_record(r) below(records[LEADER] & ~records[r], 1)
 #define diverges(r) ((records[r] & ~records[LEADER]) != 0 && (unreadable[r] == 0 || !repair_by_truncation))

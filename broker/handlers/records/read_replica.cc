@@ -1,6 +1,7 @@
 #include "broker/handlers/records/read_replica.h"
 
 #include "broker/handlers/metadata/metadata_view.h"
+#include "broker/replication/follower.h"
 
 namespace synod::broker::handlers {
 
@@ -20,7 +21,7 @@ BrokerId FollowerInRack(const DataParts& parts, const replication::Partition& pa
 
 bool FollowerCanServe(const DataParts& parts, const replication::Partition& partition, int64_t offset) {
   // Without its session it would not learn that it has left the in-sync set, and its consumers would stall.
-  return parts.replicas->session_held() && partition.IsReadableFollower() &&
+  return parts.replicas->session_held() && partition.follower().IsReadable() &&
          offset >= partition.log()->start_offset() && offset <= partition.log()->end_offset();
 }
 

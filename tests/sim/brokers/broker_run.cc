@@ -83,7 +83,7 @@ class Cluster {
       restores_ = std::make_unique<Restores>(static_cast<MemoryBelow*>(below_.get())->ensemble(), &judge_, &counts_,
                                              hide_restores);
       faults_.AddRestores(restores_.get());
-      losses_.ExpectRestores();
+      losses_.ExpectRestores(std::bind_front(&Restores::HasGivenUp, restores_.get()));
     }
     broker::BrokerOptions common = Options(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);

@@ -53,9 +53,8 @@ bool LossChecker::MayHaveLost(const cluster::Loss& loss, const TopicPartition& p
   const std::string& kind = loss.kind;
   if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
   if (kind == cluster::kLeftOutLoss) return restores_;
-  // A restore brings back a deleted topic without its logs, and the operator then asks for an election.
-  const bool without_logs = restores_ && deleted_.contains(partition.topic);
-  if (without_logs && (kind == cluster::kShortLogLoss || kind == cluster::kUncleanElectionLoss)) return true;
+  if (kind == cluster::kShortLogLoss && restores_ && deleted_.contains(partition.topic)) return true;
+  if (kind == cluster::kUncleanElectionLoss && loss.acknowledged && given_up_(partition.topic)) return true;
   SeeState(partition);
   if (exposed_.contains(partition)) return true;
   if (kind != cluster::kTruncatedLoss) return false;

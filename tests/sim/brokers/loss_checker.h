@@ -9,6 +9,7 @@
 // Whoever knows of a loss asks Find whether it was reported.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -27,7 +28,11 @@ class LossChecker {
   // `facts` must outlive it.
   LossChecker(const RunParts& parts, const ClusterFacts* facts);
 
-  void ExpectRestores() { restores_ = true; }
+  // `given_up`: whether the operator has had a topic recovered without one of its brokers.
+  void ExpectRestores(std::function<bool(const std::string&)> given_up) {
+ restores_ = true;
+ given_up_ = std::move(given_up);
+}
   void ExpectOnlyAcksAll() { only_acks_all_ = true; }
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.
@@ -49,6 +54,7 @@ class LossChecker {
   std::set<std::string> vanished_;
   std::set<std::string> deleted_;  // a restore brings such a topic back without its records
   bool restores_ = false;
+  std::function<bool(const std::string&)> given_up_ = [](const std::string&) { return false; };
   bool only_acks_all_ = false;
 };
 

@@ -137,6 +137,7 @@ void Restores::GiveUpOnLostLogs(const std::string& topic, const std::function<bo
     if (!std::all_of(partitions.begin(), partitions.end(), expected)) continue;
     ++(*counts_)["recoveries without a broker"];
     status.without.push_back(cause.first);
+    given_up_.insert(topic);
     ensemble_->Commit({broker::cluster::Write::Put(path, broker::cluster::EncodeRecoveryStatus(status))});
   }
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -33,6 +34,7 @@ class Restores {
   // As `synod topic recover --without` for every broker whose log the topic's recovery takes for lost, provided that
   // `expected` is true of all the partitions that wait for it.
   void GiveUpOnLostLogs(const std::string& topic, const std::function<bool(int32_t)>& expected);
+  bool HasGivenUp(const std::string& topic) const { return given_up_.contains(topic); }
 
  private:
   int64_t NextDay();
@@ -48,6 +50,7 @@ class Restores {
   int64_t days_ = 0;
   int32_t installed_version_ = 0;  // of /cluster/id in the last tree that was put back
   int64_t rolled_back_ms_ = 0;     // the date if that was a rollback
+  std::set<std::string> given_up_;  // topics
 };
 
 }  // namespace synod::sim

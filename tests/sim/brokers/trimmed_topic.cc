@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/replication/follower.h"
 
 namespace synod::sim {
 
@@ -91,7 +92,7 @@ void TrimmedTopic::Tick() {
 void TrimmedTopic::CheckReplica(const SimBroker& host, const StateJudge::PartitionState& state) {
   const Partition* const replica = host.Find(partition_);
   if (replica == nullptr || replica->epoch() != state.leader_epoch) return;
-  if (replica->role() != Partition::Role::kLeader && !replica->IsReadableFollower()) return;
+  if (replica->role() != Partition::Role::kLeader && !replica->follower().IsReadable()) return;
   const int64_t start = replica->log()->start_offset();
   if (start < answered_) {
     parts_.truth->Violated(absl::StrCat(partition_.ToString(), ": broker ", host.id(), " serves from offset ", start,

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "broker/replication/follower.h"
 #include "tests/unit/broker/replication/directories/two_directories.h"
 
 namespace synod::broker::replication {
@@ -108,7 +109,7 @@ TEST_F(BrokenReplicaTest, ImpossibleOffsetsFromALeaderBreakNothing) {
   protocol::FetchResponse::Responses::Partitions answer;
   answer.log_start_offset = -1;
   answer.diverging_epoch = {{.epoch = 0, .end_offset = -2}};
-  EXPECT_EQ(follower->Take(answer), Partition::Taken::kRefused);
+  EXPECT_EQ(follower->follower().Take(answer), Taken::kRefused);
   EXPECT_EQ(follower->log()->end_offset(), 5);
 
   const std::string batch = BatchBuilder({.base_offset = 5, .leader_epoch = 0}).Add("k", "v", 1).Build();
@@ -116,7 +117,7 @@ TEST_F(BrokenReplicaTest, ImpossibleOffsetsFromALeaderBreakNothing) {
   answer.records = batch;
   answer.log_start_offset = 6;
   answer.high_watermark = 0;
-  EXPECT_EQ(follower->Take(answer), Partition::Taken::kAppended);
+  EXPECT_EQ(follower->follower().Take(answer), Taken::kAppended);
   EXPECT_EQ(follower->log()->start_offset(), 0);
   EXPECT_EQ(follower->high_watermark(), 5);
   follower->CheckInvariants();

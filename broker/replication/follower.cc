@@ -1,0 +1,143 @@
+#include "broker/replication/follower.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/log/shortage.h"
+#include "broker/replication/log_damage.h"
+#include "broker/replication/replica_rewind.h"
+#include "broker/replication/replica_start.h"
+#include "coordinator/base/check.h"
+#include "coordinator/base/log.h"
+
+namespace synod::broker::replication {
+
+void Follower::OnState(const cluster::PartitionState& state) {
+  listed_in_sync_ = Contains(state.isr, surroundings_.options->id);
+  unclean_epoch_ = state.unclean_epoch;
+  replica_log_.damage().repair().Begin();
+  CutDamage();
+}
+
+bool Follower::IsReadable() const {
+  return partition_.role() == Partition::Role::kFollower && listed_in_sync_ && agreed_in_ == partition_.epoch() &&
+         log().damaged_from() < 0 && !partition_.broken();
+}
+
+void Follower::CutDamage() {
+  const int64_t damaged = replica_log_.damage().lost_from();
+  if (damaged < 0 || listed_in_sync_ || !partition_.directory()->is_open() || !replica_log_.SetAside(damaged)) return;
+  surroundings_.events->Add({partition_.name().ToString(), "truncating the log (corrupt records)",
+                             absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
+                             true});
+  // Restoring the transactions may reveal earlier damage.
+  if (replica_log_.TruncateTo(damaged) && log().damaged_from() < damaged) CutDamage();
+}
+
+protocol::FetchRequest::Topics::Partitions Follower::NextFetch() const {
+  protocol::FetchRequest::Topics::Partitions next;
+  next.partition = partition_.name().partition;
+  next.current_leader_epoch = partition_.epoch().value();
+  next.log_start_offset = log().synced_start_offset();
+  next.rewound_in = log().rewind_state().rewound_in;
+  if (const int64_t damaged = replica_log_.damage().from(); damaged >= 0) {
+    // It is not cut yet, because what stands behind the damage may be the last copy. The leader hears how little is
+    // sound here, and takes this replica out of the in-sync set.
+    next.fetch_offset = damaged;
+    next.last_fetched_epoch = log().EpochAt(damaged - 1).value();
+    return next;
+  }
+  next.fetch_offset = log().end_offset();
+  next.last_fetched_epoch = log().last_epoch().value();
+  return next;
+}
+
+Taken Follower::Take(const Answer& answer, ReceiveBuffer* buffer) {
+  SYNOD_CHECK(partition_.role() == Partition::Role::kFollower);
+  if (!partition_.directory()->is_open() || !replica_log_.Intact()) return Taken::kRefused;
+  const auto error = static_cast<ErrorCode>(answer.error_code);
+  if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log().end_offset())
+    return partition_.start().TakeOutOfRange(answer.log_start_offset);
+  replica_log_.damage().OnAnswer(answer);
+  if (error != ErrorCode::kNone || replica_log_.damage().from() >= 0) return Taken::kRefused;
+  if (const Taken rewound = partition_.rewind().Take(answer); rewound != Taken::kNothing) return rewound;
+  if (answer.diverging_epoch.has_value()) return TakeDivergence(answer);
+  leader_high_watermark_ = answer.high_watermark;
+  diverged_by_compaction_ = false;
+  partition_.SetUnacknowledgedFrom(-1);
+  Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
+  if (taken != Taken::kNothing) return taken;
+  if (!partition_.rewind().NoteCompaction(answer.records.value_or(""), answer.compacted_offset, answer.high_watermark))
+    return Taken::kNoRoom;
+  if (answer.records.has_value() && !answer.records->empty()) {
+    taken = TakeRecords(ShareFrom(buffer, *answer.records));
+    // With kNoRoom it goes on: following the leader's start is what frees space.
+    if (taken == Taken::kRefused) return taken;
+  }
+  const Taken started = partition_.start().TakeLeaderStart(answer.log_start_offset);
+  if (started == Taken::kRefused) return started;
+  if (taken == Taken::kNothing) taken = started;
+  // Whatever the leader says, it stays within this log.
+  const int64_t high_watermark = std::max(
+      {partition_.high_watermark(), log().start_offset(), std::min(answer.high_watermark, log().end_offset())});
+  if (!replica_log_.Intact(high_watermark)) return Taken::kRefused;
+  replica_log_.RaiseHighWatermark(high_watermark);
+  agreed_in_ = partition_.epoch();
+  replica_log_.Notify(PartitionObserver::Change::kHighWatermark);
+  return taken;
+}
+
+Taken Follower::TakePurgedOffset(int64_t leader_purged, int64_t leader_start) {
+  leader_purged_offset_ = leader_purged;
+  const int64_t end = log().end_offset();
+  const int64_t own = log().purged_offset();
+  // Replicas with the same purged offset may lack different markers, so the offset alone proves nothing here.
+  const std::tuple source(partition_.epoch(), leader_purged, replica_log_.truncations());
+  if (leader_purged > end && fetched_under_ != source && !log().open_transactions().empty()) {
+    if (listed_in_sync_) return Taken::kRefused;
+    return MovedIf(replica_log_.StartAnewAt(leader_start, "the leader has removed markers that it may lack"));
+  }
+  fetched_under_ = source;
+  if (leader_purged == own || std::max(leader_purged, own) <= end) return Taken::kNothing;
+  // This log may have a value whose tombstone the leader has removed. If it is emptied, the next answer goes on below.
+  if (leader_purged > own && end > log().start_offset()) {
+    // The leader first takes it out of the in-sync set, since it lacks committed records.
+    if (listed_in_sync_) return Taken::kRefused;
+    return MovedIf(replica_log_.StartAnewAt(leader_start, "the leader has removed tombstones that it may lack"));
+  }
+  // What follows is compacted only as far as the leader's log is.
+  return replica_log_.Succeeded(log().SetPurgedOffset(std::max(leader_purged, end))) ? Taken::kNothing : Taken::kNoRoom;
+}
+
+Taken Follower::TakeRecords(const OwnedBytes& records) {
+  const absl::Status status = log().AppendAsFollower(records, surroundings_.clock->WallMillis());
+  replica_log_.OnAppended();
+  if (absl::IsInvalidArgument(status)) {
+    SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", partition_.name().ToString(),
+                      partition_.leader().value(), std::string(status.message()));
+    replica_log_.damage().repair().AskLeaderToVerify();
+    return Taken::kRefused;
+  }
+  if (!replica_log_.Succeeded(status)) return log::IsShortage(status) ? Taken::kNoRoom : Taken::kRefused;
+  surroundings_.counts.replicated_bytes += records.bytes.size();
+  return Taken::kAppended;
+}
+
+Taken Follower::TakeDivergence(const Answer& answer) {
+  const int64_t end_offset = answer.diverging_epoch->end_offset;
+  const int64_t to = CommonEnd(log(), LeaderEpoch(answer.diverging_epoch->epoch), end_offset);
+  // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
+  const bool unclean = log().last_epoch() < unclean_epoch_;
+  // A leader that copied a compacted log does not know the epochs of which no record is left.
+  diverged_by_compaction_ = !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
+  if ((unclean || to < partition_.high_watermark()) && !replica_log_.SetAside(to)) return Taken::kRefused;
+  // After an unclean election even what was deleted here for its age may be missing there.
+  if (end_offset < log().start_offset()) return MovedIf(replica_log_.StartAnewAt(answer.log_start_offset));
+  partition_.LogInfo(
+      "truncating the log (diverged from the leader)",
+      absl::StrCat("from offset ", log().end_offset(), " to ", to, ", leader ", partition_.leader().value()));
+  return MovedIf(replica_log_.TruncateTo(to));
+}
+
+}  // namespace synod::broker::replication
