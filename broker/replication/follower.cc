@@ -130,7 +130,8 @@ Taken Follower::TakeDivergence(const Answer& answer) {
   // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
   const bool unclean = log().last_epoch() < unclean_epoch_;
   // A leader that copied a compacted log does not know the epochs of which no record is left.
-  diverged_by_compaction_ = !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
+  diverged_by_compaction_ =
+      !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
   if ((unclean || to < partition_.high_watermark()) && !replica_log_.SetAside(to)) return Taken::kRefused;
   // After an unclean election even what was deleted here for its age may be missing there.
   if (end_offset < log().start_offset()) return MovedIf(replica_log_.StartAnewAt(answer.log_start_offset));

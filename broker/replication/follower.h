@@ -37,9 +37,9 @@ class Follower {
   void OnState(const cluster::PartitionState& state);
   // The replica begins to follow or to lead in an epoch.
   void OnNewRole() {
- leader_high_watermark_ = 0;
- diverged_by_compaction_ = false;
-}
+    leader_high_watermark_ = 0;
+    diverged_by_compaction_ = false;
+  }
   // Truncates at damage that cannot be repaired in place, unless the ISR counts on this replica.
   void CutDamage();
 

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/link_image.h"
 #include "broker/replication/directories/log_directory.h"
-#include "broker/replication/partition.h"
 #include "broker/replication/follower.h"
+#include "broker/replication/partition.h"
 #include "broker/replication/replica_rewind.h"
 
 namespace synod::broker::replication {

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "broker/cluster/history_mark.h"
 #include "broker/cluster/link_rules.h"
+#include "broker/cluster/rollback_mark.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/handlers/dispatch/unsupported.h"
 #include "broker/transaction/record.h"

@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "broker/cluster/history_mark.h"
+#include "broker/cluster/rollback_mark.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/log/log_files.h"
 #include "broker/log/shortage.h"

@@ -22,7 +22,7 @@ namespace {
 constexpr absl::Duration kJournalRetry = absl::Milliseconds(200);
 constexpr uint64_t kJournalMinSpare = 16 << 10;  // bytes
 constexpr size_t kJournalMinLines = 1000;        // before the file is compacted
-constexpr int32_t kMarkPartition = -1;           // with the zero topic id, the key of the history mark
+constexpr int32_t kMarkPartition = -1;           // with the zero topic id, the key of the rollback mark
 
 // With a line break at each end, so that a torn line never runs into its neighbours.
 std::string JournalLine(const ReplicaJournal::Key& key, const std::string& entry) {
@@ -34,12 +34,12 @@ std::string JournalLine(const ReplicaJournal::Key& key, const cluster::JournalEn
   return JournalLine(key, cluster::EncodeJournalEntry(entry));
 }
 
-std::string MarkLine(const cluster::HistoryMark& mark) {
-  return JournalLine({TopicId(), kMarkPartition}, cluster::EncodeHistoryMark(mark));
+std::string MarkLine(const cluster::RollbackMark& mark) {
+  return JournalLine({TopicId(), kMarkPartition}, cluster::EncodeRollbackMark(mark));
 }
 
 bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster::JournalEntry* entry,
-                      std::optional<cluster::HistoryMark>* mark) {
+                      std::optional<cluster::RollbackMark>* mark) {
   const std::vector<std::string> fields = absl::StrSplit(line, ' ');
   if (fields.size() != 4 || !TopicId::Parse(fields[1], &key->first) || !absl::SimpleAtoi(fields[2], &key->second))
     return false;
@@ -48,7 +48,7 @@ bool ParseJournalLine(absl::string_view line, ReplicaJournal::Key* key, cluster:
   absl::StatusOr<cluster::JournalEntry> decoded = cluster::DecodeJournalEntry(fields[3]);
   if (!decoded.ok()) return false;
   *entry = *std::move(decoded);
-  if (key->second == kMarkPartition) *mark = cluster::DecodeHistoryMark(fields[3]);
+  if (key->second == kMarkPartition) *mark = cluster::DecodeRollbackMark(fields[3]);
   return true;
 }
 
@@ -133,7 +133,7 @@ absl::Status ReplicaJournal::Load() {
     ++lines_;
     Key key;
     cluster::JournalEntry entry;
-    std::optional<cluster::HistoryMark> mark;
+    std::optional<cluster::RollbackMark> mark;
     if (!ParseJournalLine(line, &key, &entry, &mark)) {
       ++damaged;
     } else if (key.second == kMarkPartition) {
@@ -206,8 +206,8 @@ void ReplicaJournal::ForgetDeleted(const cluster::ClusterImage& image) {
   }
 }
 
-void ReplicaJournal::NoteMark(const cluster::HistoryMark& mark,
-                              std::function<void(const cluster::HistoryMark&)> on_synced) {
+void ReplicaJournal::NoteMark(const cluster::RollbackMark& mark,
+                              std::function<void(const cluster::RollbackMark&)> on_synced) {
   mark_ = mark;
   on_mark_synced_ = std::move(on_synced);
   FlushAfter(absl::ZeroDuration());
@@ -250,7 +250,7 @@ void ReplicaJournal::Flush() {
       }));
 }
 
-void ReplicaJournal::OnFlushed(const Batch& batch, const cluster::HistoryMark& mark, const absl::Status& status) {
+void ReplicaJournal::OnFlushed(const Batch& batch, const cluster::RollbackMark& mark, const absl::Status& status) {
   if (!status.ok() && !log::IsShortage(status)) return parts_.on_fatal(status);
   flushing_ = false;
   if (!status.ok()) {

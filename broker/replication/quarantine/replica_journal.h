@@ -13,8 +13,8 @@
 
 #include "absl/status/status.h"
 #include "broker/cluster/cluster_image.h"
-#include "broker/cluster/history_mark.h"
 #include "broker/cluster/recovery_records.h"
+#include "broker/cluster/rollback_mark.h"
 #include "broker/model/ids.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
@@ -63,11 +63,11 @@ class ReplicaJournal {
   // Removes the entries of deleted topics.
   void ForgetDeleted(const cluster::ClusterImage& image);
 
-  // The latest history mark (K15), and the latest one that this process has synced.
-  const cluster::HistoryMark& mark() const { return mark_; }
-  const cluster::HistoryMark& synced_mark() const { return synced_mark_; }
+  // The latest rollback mark (K15), and the latest one that this process has synced.
+  const cluster::RollbackMark& mark() const { return mark_; }
+  const cluster::RollbackMark& synced_mark() const { return synced_mark_; }
   // `on_synced` replaces that of the last call, and runs each time a mark has been synced.
-  void NoteMark(const cluster::HistoryMark& mark, std::function<void(const cluster::HistoryMark&)> on_synced);
+  void NoteMark(const cluster::RollbackMark& mark, std::function<void(const cluster::RollbackMark&)> on_synced);
 
  private:
   class File;
@@ -79,16 +79,16 @@ class ReplicaJournal {
 
   void FlushAfter(absl::Duration delay);
   void Flush();
-  void OnFlushed(const Batch& batch, const cluster::HistoryMark& mark, const absl::Status& status);
+  void OnFlushed(const Batch& batch, const cluster::RollbackMark& mark, const absl::Status& status);
 
   const Parts parts_;
   std::shared_ptr<File> file_;  // the runner's while flushing_
   const cluster::JournalEntry none_{};
   std::map<Key, Slot> slots_;
   std::set<Key> unsynced_;
-  cluster::HistoryMark mark_;
-  cluster::HistoryMark synced_mark_;
-  std::function<void(const cluster::HistoryMark&)> on_mark_synced_;
+  cluster::RollbackMark mark_;
+  cluster::RollbackMark synced_mark_;
+  std::function<void(const cluster::RollbackMark&)> on_mark_synced_;
   size_t lines_ = 0;  // in the file
   bool flushing_ = false;
   TaskScope scope_;

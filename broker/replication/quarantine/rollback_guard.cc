@@ -124,7 +124,7 @@ void RollbackGuard::VerifyLater() {
   }));
 }
 
-void RollbackGuard::OnRead(const cluster::HistoryMark& known, const Values& values) {
+void RollbackGuard::OnRead(const cluster::RollbackMark& known, const Values& values) {
   if (!values.has_value()) return VerifyLater();
   if (const std::optional<cluster::HistoryName> history = HistoryIn(values)) {
     if (running_) {
@@ -168,7 +168,7 @@ std::optional<cluster::HistoryName> RollbackGuard::HistoryIn(const Values& value
   return cluster::HistoryName::Of(*values->front());
 }
 
-const char* RollbackGuard::ReasonToRestart(const cluster::HistoryMark& known, const cluster::HistoryName& history,
+const char* RollbackGuard::ReasonToRestart(const cluster::RollbackMark& known, const cluster::HistoryName& history,
                                            const std::optional<cluster::Value>& mark_znode) {
   if (cluster::IsRolledBack(known, history, mark_znode)) return kRolledBack;
   if (history.repeats_zxids() && history.floor != known.history.floor)
@@ -246,7 +246,7 @@ void RollbackGuard::CommitWithMark(std::vector<cluster::Write> writes,
 void RollbackGuard::Save(Task saved) {
   known_.number = std::max(known_.number, directories_->journal().mark().number) + 1;
   saving_.emplace(known_.number, std::move(saved));
-  const auto on_synced = scope_.Bind([this](const cluster::HistoryMark& mark) {
+  const auto on_synced = scope_.Bind([this](const cluster::RollbackMark& mark) {
     parts_.loop->Post(scope_.Bind([this, number = mark.number] { OnSaved(number); }));
   });
   for (const auto& directory : *directories_) {

@@ -11,7 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "broker/cluster/cluster_image.h"
-#include "broker/cluster/history_mark.h"
+#include "broker/cluster/rollback_mark.h"
 #include "broker/cluster/store.h"
 #include "broker/model/ids.h"
 #include "coordinator/base/clock.h"
@@ -72,11 +72,11 @@ class RollbackGuard final : public cluster::Store {
 
   void Verify();
   void VerifyLater();
-  void OnRead(const cluster::HistoryMark& known, const Values& values);
+  void OnRead(const cluster::RollbackMark& known, const Values& values);
   // nullopt: /cluster/id is missing or another cluster's, which B9 deals with.
   std::optional<cluster::HistoryName> HistoryIn(const Values& values) const;
   // Why a running broker cannot continue in `history`; null: it can.
-  static const char* ReasonToRestart(const cluster::HistoryMark& known, const cluster::HistoryName& history,
+  static const char* ReasonToRestart(const cluster::RollbackMark& known, const cluster::HistoryName& history,
                                      const std::optional<cluster::Value>& mark_znode);
   void Restart(const char* reason);
   void BeginHistory(const cluster::Value& cluster_id);
@@ -91,7 +91,7 @@ class RollbackGuard final : public cluster::Store {
   const Parts parts_;
   const LogDirectories* directories_ = nullptr;  // null before Start
   Task verified_;
-  cluster::HistoryMark known_;
+  cluster::RollbackMark known_;
   int64_t seen_zxid_ = 0;      // the highest of the image and of this broker's writes
   int64_t image_history_ = 0;  // ImageHistory::id at the last OnImage
   bool running_ = false;       // `verified` has run

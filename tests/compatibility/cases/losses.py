@@ -48,7 +48,7 @@ def write(release, cluster):
     stored_ensemble.freeze(release, cluster)
     stored_ensemble.copy_aside(cluster, 1, "old")
     cluster.start_all()
-    Kafka(cluster).new_producer()  # it moves the history mark
+    Kafka(cluster).new_producer()  # it moves the rollback mark
     cluster.kill_broker(1, "TERM")
     _roll_back(cluster)
     loss, = eventually(lambda: _rollbacks(listed(cluster)), "the rollback is listed", TIMEOUT)
@@ -93,4 +93,4 @@ def damaged(test, release, cluster, expected):
     (Path(cluster.broker_data(1)) / "replica-journal").unlink()
     if test("the ensemble starts", cluster.start_servers):
         test("a missing accepted loss is noticed", fails, "losses[0]", check_listed, cluster, expected)
-        test("a missing history mark is noticed", fails, "has not found the rollback", _check_rollback_found, release, cluster, expected)
+        test("a missing rollback mark is noticed", fails, "has not found the rollback", _check_rollback_found, release, cluster, expected)

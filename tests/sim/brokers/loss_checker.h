@@ -30,9 +30,9 @@ class LossChecker {
 
   // `given_up`: whether the operator has had a topic recovered without one of its brokers.
   void ExpectRestores(std::function<bool(const std::string&)> given_up) {
- restores_ = true;
- given_up_ = std::move(given_up);
-}
+    restores_ = true;
+    given_up_ = std::move(given_up);
+  }
   void ExpectOnlyAcksAll() { only_acks_all_ = true; }
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.

@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "broker/cluster/history_mark.h"
 #include "broker/cluster/losses.h"
 #include "broker/cluster/recovery_codec.h"
+#include "broker/cluster/rollback_mark.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/check.h"
@@ -18,13 +18,13 @@ namespace synod::sim {
 namespace {
 
 // The last mark that the volume has synced, or that it held when the broker went down.
-broker::cluster::HistoryMark StoredMark(SimBroker& machine, SimVolume& volume) {
+broker::cluster::RollbackMark StoredMark(SimBroker& machine, SimVolume& volume) {
   if (machine.up()) return machine.node()->replicas()->directories().Find(volume.path())->journal()->synced_mark();
-  broker::cluster::HistoryMark last;
+  broker::cluster::RollbackMark last;
   const std::string path = volume.path() + "/replica-journal";
   const std::string journal = volume.disk().Exists(path) ? volume.disk().Contents(path) : "";
   for (const absl::string_view line : absl::StrSplit(journal, '\n')) {
-    const auto mark = broker::cluster::DecodeHistoryMark(std::string(line.substr(line.rfind(' ') + 1)));
+    const auto mark = broker::cluster::DecodeRollbackMark(std::string(line.substr(line.rfind(' ') + 1)));
     if (mark.has_value()) last = *mark;
   }
   return last;
@@ -33,7 +33,7 @@ broker::cluster::HistoryMark StoredMark(SimBroker& machine, SimVolume& volume) {
 bool KnowsMore(SimBroker& machine, const MemoryTree& snapshot) {
   const auto history = broker::cluster::HistoryName::Of(*snapshot.Get(std::string(broker::cluster::kClusterIdPath)));
   return std::ranges::all_of(machine.volumes(), [&](const auto& volume) {
-    const broker::cluster::HistoryMark mark = StoredMark(machine, *volume);
+    const broker::cluster::RollbackMark mark = StoredMark(machine, *volume);
     return std::pair(mark.history.start(), mark.zxid) > std::pair(history.start(), snapshot.zxid());
   });
 }

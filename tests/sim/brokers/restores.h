@@ -48,8 +48,8 @@ class Restores {
   MemoryTree backup_;
   bool backup_used_ = false;
   int64_t days_ = 0;
-  int32_t installed_version_ = 0;  // of /cluster/id in the last tree that was put back
-  int64_t rolled_back_ms_ = 0;     // the date if that was a rollback
+  int32_t installed_version_ = 0;   // of /cluster/id in the last tree that was put back
+  int64_t rolled_back_ms_ = 0;      // the date if that was a rollback
   std::set<std::string> given_up_;  // topics
 };
 

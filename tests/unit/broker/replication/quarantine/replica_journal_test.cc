@@ -47,7 +47,7 @@ class ReplicaJournalTest : public ::testing::Test, storage::SyncRunner {
 };
 
 TEST_F(ReplicaJournalTest, K10ABatchIsOneWriteAndSurvivesPowerLossAndCompaction) {
-  const cluster::HistoryMark mark{1, {2, 3, 4}, 5};
+  const cluster::RollbackMark mark{1, {2, 3, 4}, 5};
   journal_->NoteMark(mark, nullptr);
   for (int32_t epoch = 1; epoch <= 30; ++epoch) {
     for (int32_t partition = 0; partition < 100; ++partition) Note(partition, epoch);

@@ -168,12 +168,12 @@ TEST_F(RollbackGuardTest, K15AnIdleBrokerWritesNoMarks) {
   EXPECT_EQ(ensemble_.tree().zxid(), zxid);
 }
 
-TEST(HistoryMark, IsAnEmptyJournalEntryForOlderReleases) {
-  const cluster::HistoryMark mark{7, {3, 4, 5}, 6};
-  const std::string text = cluster::EncodeHistoryMark(mark);
-  EXPECT_EQ(cluster::DecodeHistoryMark(text), mark);
+TEST(RollbackMark, IsAnEmptyJournalEntryForOlderReleases) {
+  const cluster::RollbackMark mark{7, {3, 4, 5}, 6};
+  const std::string text = cluster::EncodeRollbackMark(mark);
+  EXPECT_EQ(cluster::DecodeRollbackMark(text), mark);
   EXPECT_EQ(cluster::DecodeJournalEntry(text).value(), cluster::JournalEntry());
-  EXPECT_EQ(cluster::DecodeHistoryMark(cluster::EncodeJournalEntry({})), std::nullopt);
+  EXPECT_EQ(cluster::DecodeRollbackMark(cluster::EncodeJournalEntry({})), std::nullopt);
 }
 
 }  // namespace

@@ -29,18 +29,18 @@ struct HistoryName {
   bool operator==(const HistoryName&) const = default;
 };
 
-struct HistoryMark {
+struct RollbackMark {
   int64_t number = 0;  // rises with each mark that the broker stores; 0: there is none
   HistoryName history;
   int64_t zxid = 0;  // in that history, the mzxid of the broker's znode is at least this; 0: it may be missing
-  bool operator==(const HistoryMark&) const = default;
+  bool operator==(const RollbackMark&) const = default;
 };
 
 std::string MarkPath(BrokerId id);  // /synod/marks/1
 
 // Whether the ensemble lacks a write that `known` records. The other arguments are from a linearizable read that began
 // after that write.
-bool IsRolledBack(const HistoryMark& known, const HistoryName& history, const std::optional<Value>& mark_znode);
+bool IsRolledBack(const RollbackMark& known, const HistoryName& history, const std::optional<Value>& mark_znode);
 
 // The floor of a history that begins now. It is above `zxid`, even if the clock is not.
 int64_t NextHistoryFloor(int64_t wall_ms, int64_t zxid);
@@ -54,7 +54,7 @@ std::string EncodeDiskCounter(int64_t counter);
 absl::StatusOr<int64_t> DecodeDiskCounter(std::string_view data);
 
 // As the entry of a line of the replica journal. Older releases read it as "no entry".
-std::string EncodeHistoryMark(const HistoryMark& mark);
-std::optional<HistoryMark> DecodeHistoryMark(std::string_view entry);
+std::string EncodeRollbackMark(const RollbackMark& mark);
+std::optional<RollbackMark> DecodeRollbackMark(std::string_view entry);
 
 }  // namespace synod::broker::cluster

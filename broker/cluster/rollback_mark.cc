@@ -1,4 +1,4 @@
-#include "broker/cluster/history_mark.h"
+#include "broker/cluster/rollback_mark.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -30,7 +30,7 @@ HistoryName HistoryName::Of(const Value& cluster_id) {
 
 std::string MarkPath(BrokerId id) { return absl::StrCat("/synod/marks/", id.value()); }
 
-bool IsRolledBack(const HistoryMark& known, const HistoryName& history, const std::optional<Value>& mark_znode) {
+bool IsRolledBack(const RollbackMark& known, const HistoryName& history, const std::optional<Value>& mark_znode) {
   if (history == known.history) return (mark_znode.has_value() ? mark_znode->mzxid : 0) < known.zxid;
   // An import into another ensemble may begin with lower zxids, but it writes /cluster/id later.
   return history.start() < known.history.start() && history.mtime_ms <= known.history.mtime_ms;
@@ -62,17 +62,17 @@ absl::StatusOr<int64_t> DecodeDiskCounter(std::string_view data) {
   return counter;
 }
 
-std::string EncodeHistoryMark(const HistoryMark& mark) {
+std::string EncodeRollbackMark(const RollbackMark& mark) {
   return absl::StrCat(std::string(kMarkPrefix), mark.number, ",", mark.history.mzxid, ",", mark.history.floor, ",",
                       mark.history.mtime_ms, ",", mark.zxid, std::string(kMarkSuffix));
 }
 
-std::optional<HistoryMark> DecodeHistoryMark(std::string_view entry) {
+std::optional<RollbackMark> DecodeRollbackMark(std::string_view entry) {
   if (!entry.starts_with(kMarkPrefix) || !entry.ends_with(kMarkSuffix)) return std::nullopt;
   entry.remove_prefix(kMarkPrefix.size());
   entry.remove_suffix(kMarkSuffix.size());
   const std::vector<std::string> fields = absl::StrSplit(std::string(entry), ',');
-  HistoryMark mark;
+  RollbackMark mark;
   size_t index = 0;
   for (int64_t* field : {&mark.number, &mark.history.mzxid, &mark.history.floor, &mark.history.mtime_ms, &mark.zxid}) {
     if (index == fields.size() || !absl::SimpleAtoi(fields[index++], field)) return std::nullopt;
