@@ -174,6 +174,29 @@ TEST_F(LossTest, B32AGracefulStopDuringAWriteOfTheHighWatermarksKeepsWhatWasNotA
   EXPECT_EQ(brokers_.Replica(1)->unacknowledged_from(), 5);
 }
 
+TEST_F(LossTest, B32WhatALeaderNeverAcknowledgedIsNoLossEvenAfterAnUncleanElection) {
+  Create({1, 2});
+  brokers_.SetControllerAway(true);
+  brokers_.Crash(2);
+  const auto sent = brokers_.Send("not replicated");
+  brokers_.Run(absl::Milliseconds(50));
+  ASSERT_EQ(brokers_.Replica(1)->log()->end_offset(), 6);
+  cluster::PartitionState state = *brokers_.State();
+  state.leader = kNoBroker;
+  state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+  SetState(state);
+  brokers_.Start(2);
+  brokers_.Run(absl::Seconds(1));
+  state.leader = BrokerId(2);
+  state.unclean_epoch = state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+  state.isr = {BrokerId(2)};
+  state.registrations = {{BrokerId(2), brokers_.at(2).registration}};
+  SetState(state);
+  EXPECT_EQ(Settled(), Lines{});
+  EXPECT_FALSE(sent->acknowledged());
+  EXPECT_EQ(brokers_.Replica(1)->log()->end_offset(), 5);
+}
+
 TEST_F(LossTest, B32WhatFollowsFromAnOperatorsElectionIsAcknowledged) {
   ElectUncleanly();
   cluster::PartitionState state = *brokers_.State();
