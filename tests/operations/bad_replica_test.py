@@ -106,7 +106,8 @@ def test_a_wrong_clock_neither_hastens_nor_stops_expiry(site, coordinators, seco
     with clock_off_by(seconds, clock):
         victim.start().wait_ready()
     lead_again(site, victim, "orders")
-    assert f"The clock of broker {victim.id} is 192h {'ahead of' if seconds > 0 else 'behind'}" in health(site)
+    warning = f"The clock of broker {victim.id} is 192h {'ahead of' if seconds > 0 else 'behind'}"
+    wait(lambda: warning in health(site), "the broker has compared its clock with those of the others")
     assert_retention_runs_on(site, victim)
     clock_off_by(0, clock)
     wait(lambda: "clock" not in health(site), "health sees the corrected clock")
