@@ -29,6 +29,9 @@ class FetchFailures {
     if (failed_requests_ > 0) LogRequestRecovery();
   }
 
+  // Of the last request; empty if it succeeded.
+  const std::string& request_error() const { return request_error_; }
+
   void OnPartitionFailed(const Key& key, const TopicPartition& partition, ErrorCode error);
   void OnPartitionSucceeded(const Key& key) {
     if (!partitions_.empty()) EndFailure(key);

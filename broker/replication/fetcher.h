@@ -45,6 +45,7 @@ class Fetcher {
   void Add(Partition* partition);
   void Remove(Partition* partition);
   bool empty() const { return followed_.empty(); }
+  const std::string& request_error() const { return failures_.request_error(); }
   int64_t czxid() const { return czxid_; }
 
  private:

@@ -2,6 +2,8 @@
 
 #include <cstddef>
 
+#include "absl/strings/str_cat.h"
+#include "broker/replication/follower.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
@@ -24,6 +26,13 @@ void Fetchers::Remove(Partition* partition) {
   if (now == fetched_from_.end()) return;
   fetchers_[now->second]->Remove(partition);
   fetched_from_.erase(now);
+}
+
+std::string Fetchers::Stall(const Partition& partition) const {
+  const auto fetcher = fetchers_.find(partition.leader());
+  if (fetcher == fetchers_.end() || fetcher->second->request_error().empty()) return partition.follower().Stall();
+  return absl::StrCat("cannot fetch from broker ", partition.leader().value(), " (", fetcher->second->request_error(),
+                      ")");
 }
 
 void Fetchers::DropIfIdle(BrokerId leader) {

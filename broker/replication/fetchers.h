@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <string>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/model/ids.h"
@@ -30,6 +31,8 @@ class Fetchers {
   // Ends all requests, and fetches nothing until the next Update.
   void Clear();
   bool IsFetched(const Partition* partition) const { return fetched_from_.contains(partition); }
+  // As Follower::Stall, including the failures of the requests. REQUIRES: it follows.
+  std::string Stall(const Partition& partition) const;
 
   void CheckInvariants(const HostedReplicas& hosted) const;
 

@@ -12,6 +12,30 @@
 #include "coordinator/base/log.h"
 
 namespace synod::broker::replication {
+namespace {
+
+// Without records for this long, a follower outside the ISR counts as stuck.
+constexpr absl::Duration kStuckAfter = absl::Seconds(10);
+
+}  // namespace
+
+void Follower::OnNewRole() {
+  leader_high_watermark_ = 0;
+  diverged_by_compaction_ = false;
+  leader_error_ = ErrorCode::kNone;
+  refusal_ = nullptr;
+  advanced_at_ = surroundings_.clock->Monotonic();
+}
+
+std::string Follower::Stall() const {
+  if (const int64_t damaged = replica_log_.damage().from(); damaged >= 0)
+    return absl::StrCat("cannot read its records from offset ", damaged, ", and has not got them back yet");
+  if (refusal_ != nullptr) return refusal_;
+  if (leader_error_ != ErrorCode::kNone)
+    return absl::StrCat("gets ", std::string(ErrorCodeName(leader_error_)), " from its leader");
+  const absl::Duration idle = surroundings_.clock->Monotonic() - advanced_at_;
+  return idle < kStuckAfter ? "" : absl::StrCat("has received no records for ", absl::ToInt64Seconds(idle), " s");
+}
 
 void Follower::OnState(const cluster::PartitionState& state) {
   listed_in_sync_ = Contains(state.isr, surroundings_.options->id);
@@ -55,10 +79,22 @@ protocol::FetchRequest::Topics::Partitions Follower::NextFetch() const {
 
 Taken Follower::Take(const Answer& answer, ReceiveBuffer* buffer) {
   SYNOD_CHECK(partition_.role() == Partition::Role::kFollower);
+  leader_error_ = static_cast<ErrorCode>(answer.error_code);
+  refusal_ = nullptr;
+  const Taken taken = TakeAnswer(answer, buffer);
+  if (taken == Taken::kNoRoom) refusal_ = "has no disk space or file descriptors left";
+  if (taken == Taken::kAppended) advanced_at_ = surroundings_.clock->Monotonic();
+  return taken;
+}
+
+Taken Follower::TakeAnswer(const Answer& answer, ReceiveBuffer* buffer) {
   if (!partition_.directory()->is_open() || !replica_log_.Intact()) return Taken::kRefused;
   const auto error = static_cast<ErrorCode>(answer.error_code);
-  if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log().end_offset())
-    return partition_.start().TakeOutOfRange(answer.log_start_offset);
+  if (error == ErrorCode::kOffsetOutOfRange && answer.log_start_offset > log().end_offset()) {
+    const Taken taken = partition_.start().TakeOutOfRange(answer.log_start_offset);
+    if (taken == Taken::kRefused) refusal_ = "ends before its leader's log starts, and keeps its records";
+    return taken;
+  }
   replica_log_.damage().OnAnswer(answer);
   if (error != ErrorCode::kNone || replica_log_.damage().from() >= 0) return Taken::kRefused;
   if (const Taken rewound = partition_.rewind().Take(answer); rewound != Taken::kNothing) return rewound;
@@ -117,6 +153,7 @@ Taken Follower::TakeRecords(const OwnedBytes& records) {
     SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", partition_.name().ToString(),
                       partition_.leader().value(), std::string(status.message()));
     replica_log_.damage().repair().AskLeaderToVerify();
+    refusal_ = "rejects a corrupt batch from its leader";
     return Taken::kRefused;
   }
   if (!replica_log_.Succeeded(status)) return log::IsShortage(status) ? Taken::kNoRoom : Taken::kRefused;
@@ -132,7 +169,10 @@ Taken Follower::TakeDivergence(const Answer& answer) {
   // A leader that copied a compacted log does not know the epochs of which no record is left.
   diverged_by_compaction_ =
       !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
-  if ((unclean || to < partition_.high_watermark()) && !replica_log_.SetAside(to)) return Taken::kRefused;
+  if ((unclean || to < partition_.high_watermark()) && !replica_log_.SetAside(to)) {
+    refusal_ = "is copying the records that its leader lacks to quarantine";
+    return Taken::kRefused;
+  }
   // After an unclean election even what was deleted here for its age may be missing there.
   if (end_offset < log().start_offset()) return MovedIf(replica_log_.StartAnewAt(answer.log_start_offset));
   partition_.LogInfo(

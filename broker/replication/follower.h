@@ -3,9 +3,12 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <tuple>
 
+#include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
+#include "broker/model/error_code.h"
 #include "broker/model/ids.h"
 #include "broker/model/receive_buffer.h"
 #include "broker/protocol/messages.h"
@@ -36,10 +39,7 @@ class Follower {
   // For every state in which another broker leads.
   void OnState(const cluster::PartitionState& state);
   // The replica begins to follow or to lead in an epoch.
-  void OnNewRole() {
-    leader_high_watermark_ = 0;
-    diverged_by_compaction_ = false;
-  }
+  void OnNewRole();
   // Truncates at damage that cannot be repaired in place, unless the ISR counts on this replica.
   void CutDamage();
 
@@ -47,6 +47,10 @@ class Follower {
   protocol::FetchRequest::Topics::Partitions NextFetch() const;
   // What the leader answered to NextFetch(). The log may keep its records by sharing `buffer`.
   Taken Take(const Answer& answer, ReceiveBuffer* buffer = nullptr);
+
+  bool listed_in_sync() const { return listed_in_sync_; }
+  // Why it does not advance, to complete "the replica ..."; empty if it does.
+  std::string Stall() const;
 
   // It follows, is in sync and undamaged, and the leader of this epoch has confirmed that their logs agree.
   bool IsReadable() const;
@@ -62,6 +66,7 @@ class Follower {
 
  private:
   log::PartitionLog& log() const { return *replica_log_.log(); }
+  Taken TakeAnswer(const Answer& answer, ReceiveBuffer* buffer);
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(const Answer& answer);
   // Keeps B19 before anything of the answer is appended. kNothing: its records may follow this log.
@@ -74,8 +79,11 @@ class Follower {
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // as the state says
   LeaderEpoch agreed_in_ = kNoEpoch;
   bool diverged_by_compaction_ = false;
-  int64_t leader_high_watermark_ = 0;  // as last fetched in this epoch
-  int64_t leader_purged_offset_ = 0;   // as last fetched
+  int64_t leader_high_watermark_ = 0;          // as last fetched in this epoch
+  int64_t leader_purged_offset_ = 0;           // as last fetched
+  ErrorCode leader_error_ = ErrorCode::kNone;  // in the last answer
+  const char* refusal_ = nullptr;              // why it did not take the last answer, if that is known
+  absl::Duration advanced_at_;                 // when it last appended records, or began to follow
   // The leader epoch, the leader's purged offset and ReplicaLog::truncations when the open transactions were fetched.
   std::optional<std::tuple<LeaderEpoch, int64_t, uint64_t>> fetched_under_;
 };

@@ -92,6 +92,7 @@ class Replicas {
   cluster::LossSink* losses() { return &loss_reporter_; }
   size_t unacknowledged_losses() const { return loss_reporter_.unacknowledged(); }
   const LogDirectories& directories() const { return directories_; }
+  const Fetchers& fetchers() const { return fetchers_; }
   const DirectoryMoves& moves() const { return moves_; }
   const OfflineReplicas& offline() const { return offline_; }
   Quarantine::Contents quarantined() const { return directories_.quarantined(); }

@@ -73,9 +73,9 @@ def a_dead_broker_is_named_until_it_is_started(state):
     state.synod("topic", "create", "single", "-p", 2, "-r", 1)
     until(state.synod, "^Health: ok\n.*\n2 brokers are online", "health")
     state.site.broker(2).stop()
-    problem = "1 partition is without a leader, and broker 2 is offline."
+    problem = "1 partition is without a leader, and broker 2 is offline. No replica of single-[01] is available."
     text = until(state.synod, f"^Health: critical\n{problem}", "health", code=3)
-    equal(state.synod("top", "--once").stdout.splitlines()[0], problem, "the first line of top")
+    equal(state.synod("top", "--once").stdout.splitlines()[0], text.splitlines()[1], "the first line of top")
     (brokers,) = json.loads(state.synod("health", "--json", code=3).stdout)["brokers"]
     equal([brokers[key] for key in ("chroot", "online", "down", "partitions", "without_leader")], ["/", [1], [2], 2, 1])
     equal(json.loads(state.synod("top", "--json").stdout)["brokers"], [brokers], "top's JSON")

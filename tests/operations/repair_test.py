@@ -148,5 +148,26 @@ def test_an_altered_record_in_the_active_segment_is_not_printed_and_blocks_no_ne
     assert state(site)["leader"] == leader.id
 
 
+def test_health_says_why_a_new_replica_cannot_copy_a_record_that_no_replica_has(site):
+    start_cluster(site)
+    site.synod("produce", TOPIC, "first")
+    site.synod("produce", TOPIC, "second")
+    leader = site.broker(state(site)["leader"])
+    followers = [broker for broker in site.brokers.values() if broker is not leader]
+    for follower in followers:
+        follower.lose_disk()
+    [segment] = segments(leader)
+    wait(lambda: b"second" in segment.read_bytes(), "the record has reached the segment from the write-ahead log")
+    flip(segment, segment.read_bytes().index(b"first"))
+    for follower in followers:
+        follower.start().wait_ready()
+
+    def health():
+        text = site.synod("health", code=None).stdout
+        return text if "gets KAFKA_STORAGE_ERROR from its leader. In all, 2 replicas do not advance." in text else None
+
+    assert "Wait" not in wait(health, "health names the cause")
+
+
 if __name__ == "__main__":
     sys.exit(run_pytest(__file__))

@@ -84,9 +84,21 @@ class StoredClusterMonitor final : public BrokerMonitor {
       const absl::Status status = kafka::KafkaConnection::Probe(*address, *security_, timeout_);
       if (!status.ok()) cluster->health.unreachable[id] = absl::StrCat(*address, ": ", status.message());
       if (status.ok() && cluster->health.degraded.contains(id)) AskForMinInsync(id, *address, &cluster->health);
+      if (status.ok()) AskForReplicas(id, *address, &cluster->health.lagging);
       if (status.ok() && share_groups) AskForShareGroups(*address, &cluster->health);
     }
     return skipped;
+  }
+
+  // Only of a lagging follower or its leader, and if the user may describe the cluster.
+  void AskForReplicas(int32_t id, const std::string& address, kafka::LaggingFollowers* lagging) const {
+    const auto concerned = [id](const auto& follower) { return follower.id == id || follower.leader == id; };
+    if (std::ranges::none_of(lagging->followers, concerned)) return;
+    auto usage = kafka::DescribeLogDirs(address, *security_, timeout_);
+    if (!usage.ok() || usage->directories.empty()) return;
+    kafka::LaggingFollowers::Report& report = lagging->reports[id];
+    for (kafka::LogDir& directory : usage->directories) report.sizes.merge(directory.replicas);
+    report.stalls = std::move(usage->stalls);
   }
 
   // As far as the broker tells, and the user may describe them.

@@ -297,6 +297,9 @@ void ClusterHealth::AddPartition(const broker::TopicPartition& name, int32_t lea
     };
     if (std::none_of(replicas.begin(), replicas.end(), lags)) return;
     ++under_replicated;
+    for (const int32_t id : replicas) {
+      if (lags(id) && online.contains(id)) lagging.followers.push_back({name, id, leader});
+    }
     degraded[leader].push_back({name.topic, factor, in_sync.size()});
     return;
   }
@@ -382,8 +385,8 @@ HealthVerdict ClusterHealth::AssessReplicas() const {
   if (!silent.empty())
     return {"warning", silence, "Check the process, and that its advertised address can be reached from here."};
   if (under_replicated > 0) {
-    return {"warning", PartitionsAre(under_replicated) + " under-replicated.",
-            "Wait for the replicas to catch up. If they do not, check the brokers' logs."};
+    const LaggingFollowers::Explanation explanation = lagging.Explain();
+    return {"warning", PartitionsAre(under_replicated) + " under-replicated." + explanation.stuck, explanation.advice};
   }
   if (!has_controller) {
     return {"warning", "No broker is the controller, so a leader that fails is not replaced.",

@@ -17,6 +17,7 @@
 #include "broker/cluster/losses.h"
 #include "broker/cluster/recovery_records.h"
 #include "broker/model/ids.h"
+#include "broker/tools/client/lagging.h"
 #include "broker/tools/client/leaderless.h"
 #include "broker/tools/client/share_groups.h"
 
@@ -82,6 +83,7 @@ struct ClusterHealth {
   std::map<int32_t, std::vector<Degraded>> degraded;  // by leader
   size_t partitions = 0;
   LeaderlessPartitions leaderless;
+  LaggingFollowers lagging;                   // the caller adds its reports
   size_t under_replicated = 0;                // as in Kafka's metrics, not those without a leader
   std::set<std::string> unreplicated_topics;  // some partition has one replica
 

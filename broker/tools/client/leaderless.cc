@@ -19,6 +19,7 @@ class LeaderRemedies {
     for (const auto& [name, partition] : cluster.leaderless) {
       if (!partition.HasRunningReplica(cluster.online)) {
         AddStopped(partition);
+        if (++stopped_ == 1) first_stopped_ = name.ToString();
       } else if (partition.waits.empty()) {
         AddOffline(partition.in_sync, &to_start_);
         if (unexplained_topics_.size() < kMaxTopicsNamed) unexplained_topics_.insert(name.topic);
@@ -31,6 +32,10 @@ class LeaderRemedies {
 
   std::string Waits() const {
     std::string text;
+    if (stopped_ > 0) {
+      text = absl::StrCat(" No replica of ", Printable(first_stopped_),
+                          stopped_ > 1 ? absl::StrCat(" and of ", stopped_ - 1, " more") : "", " is available.");
+    }
     for (const auto& [id, sentence] : waits_) text += sentence;
     return text;
   }
@@ -102,6 +107,8 @@ class LeaderRemedies {
   std::set<int32_t> awaited_;         // the controller waits for them until an operator gives them up
   std::set<int32_t> other_replicas_;  // offline and not in sync, of partitions without a running replica
   std::set<int32_t> unreadable_;      // running, of the same partitions
+  size_t stopped_ = 0;                // partitions without a running replica
+  std::string first_stopped_;
   std::set<std::string> unexplained_topics_;
   std::map<int32_t, std::string> waits_;  // by broker, about its first partition
 };

@@ -27,6 +27,8 @@ absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection) {
       for (const auto& partition : topic.partitions) {
         ReplicaSizes& sizes = partition.is_future_key ? directory.incoming : directory.replicas;
         sizes[{topic.name, partition.partition_index}] = std::max<int64_t>(partition.partition_size, 0);
+        if (partition.catching_up || !partition.stall.empty())
+          usage.stalls[{topic.name, partition.partition_index}] = partition.stall;
       }
     }
   }

@@ -16,6 +16,9 @@ namespace synod::kafka {
 using ReplicaSizes = std::map<broker::TopicPartition, int64_t>;     // in bytes
 using LogDirMoves = std::map<broker::TopicPartition, std::string>;  // the path that each replica goes to
 
+// Of followers outside the ISR: why each does not advance, to complete "the replica ..."; empty if it does.
+using FollowerStalls = std::map<broker::TopicPartition, std::string>;
+
 struct LogDir {
   std::string path;
   int64_t free_bytes = -1, total_bytes = -1;  // -1: unknown
@@ -26,6 +29,7 @@ struct LogDir {
 
 struct LogDirUsage {
   std::vector<LogDir> directories;
+  FollowerStalls stalls = {};  // none from Kafka, or from a release before 0.6
 
   // Null if no online directory has the replica.
   const LogDir* Holding(const broker::TopicPartition& name) const;

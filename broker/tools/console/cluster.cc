@@ -110,6 +110,7 @@ std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata, std::ch
       absl::StatusOr<kafka::LogDirUsage> usage = pending.Take();
       if (absl::IsUnavailable(usage.status())) sizes.unreachable.insert(id);
       if (!usage.ok()) continue;
+      sizes.stalls[id] = std::move(usage->stalls);
       Offsets& replicas = sizes.replicas[id];
       for (kafka::LogDir& directory : usage->directories) {
         int64_t bytes = 0;

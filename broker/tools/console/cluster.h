@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/tools/client/log_dirs.h"
 #include "broker/tools/client/share_groups.h"
 #include "broker/tools/console/broker_connections.h"
 #include "broker/tools/console/cached.h"
@@ -26,6 +27,7 @@ struct LogDirSummary {
 struct Sizes {
   std::map<int32_t, Offsets> replicas;  // bytes, by broker; one that did not tell is missing
   std::map<int32_t, std::vector<LogDirSummary>> directories;
+  std::map<int32_t, kafka::FollowerStalls> stalls;
   std::set<int32_t> unreachable;
 
   // Of the leader's replica.

@@ -172,6 +172,10 @@ absl::StatusOr<Json> BrokersView(Cluster& cluster) {
     health.losses = std::vector<broker::cluster::Loss>();
   const std::shared_ptr<const Sizes> sizes = cluster.GetSizes(metadata);
   for (const int32_t id : sizes->unreachable) health.unreachable[id] = "";
+  for (const auto& [id, stalls] : sizes->stalls) {
+    if (!health.lagging.followers.empty() && sizes->directories.contains(id))
+      health.lagging.reports[id] = {sizes->replicas.at(id), stalls};
+  }
   health.share_groups = *cluster.GetShareGroups(metadata, sizes->unreachable);
   Json brokers = Json::array();
   for (const auto& [id, duty] : health.duties) {

@@ -42,6 +42,30 @@ TEST(HealthAdvice, OneCommandNamesEveryBrokerThatIsAwaited) {
               StartsWith("If this lasts, run `synod topic recover --without 3`"));
 }
 
+TEST(HealthAdvice, APartitionWithoutARunningReplicaIsNamed) {
+  EXPECT_THAT(WithoutLeader({4}, {3}, {}).Assess().summary, HasSubstr(" No replica of t-0 is available."));
+}
+
+TEST(HealthAdvice, WaitingIsAdvisedOnlyWhileAllFollowersAdvance) {
+  const broker::TopicPartition name{"t", 0};
+  ClusterHealth health;
+  health.online = {1, 2, 3};
+  health.AddPartition(name, 1, {1, 2, 3}, {1});
+  health.lagging.reports[1] = {{{name, 9'000'000}}, {}};
+  health.lagging.reports[2] = {{{name, 6'500'000}}, {{name, ""}}};
+  EXPECT_THAT(health.Assess().advice, StartsWith("If this lasts")) << "broker 3 has not answered";
+  health.lagging.reports[3] = {{{name, 0}}, {}};
+  EXPECT_THAT(health.Assess().advice, StartsWith("If this lasts")) << "an older release does not say";
+  health.lagging.reports[3].stalls[name] = "";
+  EXPECT_EQ(health.Assess().advice, "Wait for the replicas to catch up; they lack about 11.5 MB.");
+  health.lagging.reports[3].stalls[name] = "is stuck\x1b[2J";
+  EXPECT_THAT(health.Assess().summary,
+              AllOf(HasSubstr("The replica of t-0 on broker 3 is stuck"), Not(HasSubstr("\x1b"))));
+  EXPECT_THAT(health.Assess().advice, StartsWith("Check the logs of broker 3 and of its leader, broker 1,"));
+  health.lagging.reports[2] = {};
+  EXPECT_THAT(health.Assess().summary, HasSubstr("on broker 2 is not open. In all, 2 replicas do not advance."));
+}
+
 TEST(HealthAdvice, AWaitThatEndsByItselfNeedsNoCommand) {
   const HealthVerdict verdict =
       WithoutLeader({1, 2}, {1, 3}, {{3, std::string(broker::cluster::kAwaitedBriefly)}}).Assess();
