@@ -97,7 +97,8 @@ class BodyWriter {
       // Positive, and hardly any default.
       for (size_t i = 0; i < width->second; ++i) out->push_back(static_cast<char>(random_->Between(1, 127)));
     } else {
-      const std::string text(random_->OneIn(8) ? 300 : random_->Below(6), static_cast<char>('a' + random_->Below(26)));
+      const size_t size = random_->OneIn(8) ? 300 : random_->Below(6) + (present ? 1 : 0);
+      const std::string text(size, static_cast<char>('a' + random_->Below(26)));
       Length(static_cast<int64_t>(text.size()), type == "str" ? 2 : 4, out);
       *out += text;
     }
