@@ -117,7 +117,7 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
         "rollbacks whose zxid had caught up"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
-  for (const std::string must : {"outdated brokers", "outdated directories", "sole in-sync replicas rolled back"}) {
+  for (const std::string must : {"outdated brokers", "outdated directories"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :
@@ -144,9 +144,10 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
   EXPECT_GT(total["records acknowledged"], 0u);
   if (seeds < 15) return;
   for (const std::string must :
-       {"outdated brokers", "old disks that must be recognized", "elections without an absent replica",
-        "unclean elections", "losses by an unclean election", "losses reported as unclean-election",
-        "losses reported as truncated", "partitions that named what they wait for", "share partitions truncated"}) {
+       {"outdated brokers", "sole in-sync replicas rolled back", "old disks that must be recognized",
+        "elections without an absent replica", "unclean elections", "losses by an unclean election",
+        "losses reported as unclean-election", "losses reported as truncated",
+        "partitions that named what they wait for", "share partitions truncated"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }
