@@ -62,8 +62,23 @@ void RunConsoleBatch(const Target&, std::string_view input) {
   const auto assigned = broker::protocol::ReadConsumerAssignment(bytes.view(), 10);
   SYNOD_CHECK(assigned.size() <= 10 && std::is_sorted(assigned.begin(), assigned.end()));
   std::string_view rest = bytes.view();
-  for (std::string_view before = rest; const auto batch = console::topics::RecordBatch::Take(&rest); before = rest)
-    CheckConsoleBatch(*batch, before.substr(0, before.size() - rest.size()));
+  for (std::string_view before = rest; const auto batch = console::topics::RecordBatch::Take(&rest); before = rest) {
+    const std::string_view taken = before.substr(0, before.size() - rest.size());
+    bool shown = false;
+    batch
+        ->Read(INT64_MIN,
+               [&shown](const console::topics::Record&) {
+                 shown = true;
+                 return false;
+               })
+        .IgnoreError();
+    SYNOD_CHECK(!shown || broker::ChecksumMatches(taken));
+    // With the right checksum, so that mutated records reach the decoder.
+    const testing::ExactBytes sealed(
+        broker::EncodeBatch(broker::BatchHeader::Decode(taken), taken.substr(broker::kBatchHeaderBytes)));
+    std::string_view whole = sealed.view();
+    if (const auto again = console::topics::RecordBatch::Take(&whole)) CheckConsoleBatch(*again, sealed.view());
+  }
 }
 
 }  // namespace synod::fuzz
