@@ -28,7 +28,8 @@ void Fetchers::Remove(Partition* partition) {
   fetched_from_.erase(now);
 }
 
-std::string Fetchers::Stall(const Partition& partition) const {
+std::optional<std::string> Fetchers::Stall(const Partition& partition) const {
+  if (partition.role() != Partition::Role::kFollower || partition.follower().listed_in_sync()) return std::nullopt;
   const auto fetcher = fetchers_.find(partition.leader());
   if (fetcher == fetchers_.end() || fetcher->second->request_error().empty()) return partition.follower().Stall();
   return absl::StrCat("cannot fetch from broker ", partition.leader().value(), " (", fetcher->second->request_error(),

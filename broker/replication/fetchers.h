@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
@@ -31,8 +32,8 @@ class Fetchers {
   // Ends all requests, and fetches nothing until the next Update.
   void Clear();
   bool IsFetched(const Partition* partition) const { return fetched_from_.contains(partition); }
-  // As Follower::Stall, including the failures of the requests. REQUIRES: it follows.
-  std::string Stall(const Partition& partition) const;
+  // As Follower::Stall, including the failures of the requests. nullopt: it is no follower outside the ISR.
+  std::optional<std::string> Stall(const Partition& partition) const;
 
   void CheckInvariants(const HostedReplicas& hosted) const;
 

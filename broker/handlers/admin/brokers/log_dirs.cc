@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
-
-#include "broker/replication/follower.h"
 
 namespace synod::broker::handlers {
 
@@ -41,12 +40,11 @@ void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequ
           bytes < log.size_bytes() ? 1 - static_cast<double>(bytes) / static_cast<double>(log.size_bytes()) : 0;
       const auto lag = static_cast<int64_t>(missing * static_cast<double>(log.end_offset() - log.start_offset()));
       result.topics.back().partitions.push_back({name.partition, bytes, lag, future});
-      if (future || partition->role() != replication::Partition::Role::kFollower ||
-          partition->follower().listed_in_sync())
-        return;
-      auto& described = result.topics.back().partitions.back();
-      described.stall = parts.replicas->fetchers().Stall(*partition);
-      described.catching_up = described.stall.empty();
+      if (const std::optional<std::string> stall =
+              future ? std::nullopt : parts.replicas->fetchers().Stall(*partition)) {
+        result.topics.back().partitions.back().stall = *stall;
+        result.topics.back().partitions.back().catching_up = stall->empty();
+      }
     });
     if (const log::DiskSpace& space = *directory->log_files()->space(); space.total_bytes() > 0) {
       result.usable_bytes = static_cast<int64_t>(space.free_bytes());
