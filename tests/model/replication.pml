@@ -34,6 +34,7 @@
   X(wait_for_ever)          /* synod.absent.replica.wait.ms never ends */ \
   /* Other rules for the start offset */ \
   X(follow_leader_start)    /* followers adopt the start of the leader's own log */ \
+  X(lead_before_start)      /* a new leader serves before it has applied the agreed start */ \
   X(expire_by_own_clock)    /* with full_disk: the records need not have expired */ \
   X(first_start_of_leader)  /* the first agreed value is the leader's log start */ \
   X(first_start_highest)    /* it is the highest log start in the ISR */ \
@@ -564,7 +565,7 @@ inline compare_logs() {
 
 inline compare_with_and_without_mechanisms() {
   damaged = 0;
-  each(j) { when(has(present, j), apply_agreed_start(j)); when(unreadable[j] != 0, damaged = damaged | only(j)) }
+  each(j) { when(has(present, j) && !lead_before_start, apply_agreed_start(j)); when(unreadable[j] != 0, damaged = damaged | only(j)) }
   k = (no_sole_member_check || no_log_at_position || no_better_outsider || no_disqualification -> 1 : 2);
   for (pass : k .. 2) {
     compare_logs();
@@ -659,7 +660,7 @@ inline recover_after_restore() {
 }
 
 inline begin_epoch() {
-  apply_agreed_start(chosen);
+  when(!lead_before_start, apply_agreed_start(chosen));
   printf("%c leads; its log has the offsets from %d to before %d\n", name[chosen], log_start[chosen], log_end(chosen));
   if
   :: lists_loss ->

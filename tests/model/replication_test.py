@@ -58,6 +58,7 @@ LARGE = {
 BROKEN = {
     # Rules that were rejected.
     "follow_the_leaders_own_start": ("erasure", "faults=1 lost_segment follow_leader_start"),
+    "lead_before_applying_the_start": ("undeletion", "deletions=1 lead_before_start"),
     "expire_by_own_clock": ("silent_loss", "deletions=1 full_disk excuse_requested expire_by_own_clock"),
     "first_start_of_the_leader": ("erasure", "deletions=1 upgrade faults=1 lost_segment first_start_of_leader"),
     "first_start_is_the_highest": ("erasure", "deletions=1 upgrade faults=1 lost_segment first_start_highest"),

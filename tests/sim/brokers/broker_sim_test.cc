@@ -147,7 +147,8 @@ TEST(BrokerSeeds, B31B32OutagesLoseOnlyWhatTheGuaranteesAllowAndReportIt) {
        {"outdated brokers", "sole in-sync replicas rolled back", "old disks that must be recognized",
         "elections without an absent replica", "unclean elections", "losses by an unclean election",
         "losses reported as unclean-election", "losses reported as truncated",
-        "partitions that named what they wait for", "share partitions truncated"}) {
+        "partitions that named what they wait for", "share partitions truncated", "graceful stops of all brokers",
+        "rolling restarts"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
 }

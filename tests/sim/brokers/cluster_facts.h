@@ -23,6 +23,7 @@ class ClusterFacts {
   // The broker's disks are an earlier copy. Without this, a broker whose disks were tampered with counts as empty.
   // `recent`: the copy was taken so shortly before the stop that it may go unrecognized (B40).
   void OnOutdated(int id, bool recent) { outdated_[id] = recent; }
+  bool MustBeRecognized(broker::BrokerId id) const { return outdated_.contains(id.value()) && !HasRecentCopy(id); }
   // A flipped bit after the checkpoint looks like a torn write. The log is cut there, and then passes for complete.
   void OnTailRotted(int id) { tail_rotted_.insert(id); }
   bool tail_rotted(broker::BrokerId id) const { return tail_rotted_.contains(id.value()); }

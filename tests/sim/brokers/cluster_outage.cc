@@ -93,9 +93,46 @@ void ClusterOutage::StopAll() {
   }
 }
 
+void ClusterOutage::StopGracefully(SimBroker& last) {
+  ++(*parts_.counts)["graceful stops of all brokers"];
+  for (const Machine& machine : Shuffled()) {
+    if (machine.broker != nullptr && machine.broker != &last) Stop(machine, /*gracefully=*/true);
+  }
+  absent_ = {{&last}};
+  Stop(absent_.front(), /*gracefully=*/true);
+}
+
+void ClusterOutage::RestartInTurn(absl::Duration within) {
+  ++(*parts_.counts)["rolling restarts"];
+  for (const Machine& machine : Shuffled()) {
+    if (machine.broker == nullptr) continue;
+    // One slow disk keeps its replicas behind their leaders.
+    SimVolume& slow = *(*parts_.brokers)[random_.Below(parts_.brokers->size())]->volumes().front();
+    slow.SetSlow(static_cast<int>(random_.Between(5, 40)));
+    parts_.loop->StepUntil(absl::Milliseconds(random_.Below(600)), nullptr);
+    Stop(machine, /*gracefully=*/true);
+    slow.SetSlow(1);
+    Start(machine);
+    if (!parts_.loop->Await(within, "a rolling restart stalls", [&] { return WhyNotInSync(*machine.broker); })) return;
+  }
+}
+
+std::string ClusterOutage::WhyNotInSync(const SimBroker& restarted) const {
+  if (!restarted.registration().has_value()) return absl::StrCat("broker ", restarted.id(), " is not registered");
+  for (const auto& [partition, state] : parts_.judge->states().states()) {
+    if (state.leader == broker::kNoBroker || state.isr.size() < facts_.BrokersOf(partition).size())
+      return partition.ToString() + " is under-replicated";
+  }
+  return "";
+}
+
 void ClusterOutage::StartAll(bool but_a_minority) {
   std::vector<Machine> machines = Shuffled();
-  if (but_a_minority) absent_ = TakeMinority(&machines);
+  if (has_absent()) {
+    std::erase_if(machines, [this](const Machine& each) { return each.broker == absent_.front().broker; });
+  } else if (but_a_minority) {
+    absent_ = TakeMinority(&machines);
+  }
   for (const Machine& machine : machines) {
     Start(machine);
     if (machine.broker != nullptr) Pause();

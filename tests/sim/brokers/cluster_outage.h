@@ -25,7 +25,11 @@ class ClusterOutage {
   // By a power failure, or one by one: each broker shuts down gracefully or crashes.
   void StopAll();
   void CutPower();
+  // Only the brokers. `last` stays off until StartAbsent.
+  void StopGracefully(SimBroker& last);
   void StartAll(bool but_a_minority);
+  // As the runbook says: one broker at a time, gracefully, and only while all replicas are in sync.
+  void RestartInTurn(absl::Duration within);
   void StartAbsent();
   bool has_absent() const;
 
@@ -50,6 +54,7 @@ class ClusterOutage {
   void Stop(const Machine& machine, bool gracefully);
   void Start(const Machine& machine);
   void Pause();
+  std::string WhyNotInSync(const SimBroker& restarted) const;
   bool MustServe(const broker::TopicPartition& partition) const;
   bool AllMustServe() const;
   bool AllHaveEnoughReplicas() const;

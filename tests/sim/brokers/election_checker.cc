@@ -98,7 +98,8 @@ void ElectionChecker::JudgeLeader(const Partition& leader, History* history) {
   if (end < parts_.truth->acknowledged_end(leader.name()) && !facts_.MayLoseAcknowledgedRecords(leader.name()))
     return parts_.loop->Fail(what + ", although no fault or command allows the loss of acknowledged ones");
   parts_.loop->Say(what);
-  Lost& lost = lost_[leader.name()] = {end, end < history->keeps_unforced, history->emptied, {}};
+  const bool outdated = facts_.MustBeRecognized(leader.leader()) && facts_.BrokersOf(leader.name()).size() == 1;
+  Lost& lost = lost_[leader.name()] = {end, end < history->keeps_unforced, history->emptied, outdated, {}};
   ++(*parts_.counts)[lost.forced ? "losses by an unclean election" : "losses by an outdated or empty log"];
   for (auto& [id, held] : history->held) {
     if (held > end && !parts_.broker(id).tampered()) lost.holders[id] = held;

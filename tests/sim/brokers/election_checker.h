@@ -20,6 +20,7 @@ class ElectionChecker {
     int64_t from = 0;
     bool forced = false;                          // only an unclean election may lose so much
     bool emptied = false;                         // the only replica has lost its log
+    bool outdated = false;                        // it has an old disk that it must recognize
     std::map<broker::BrokerId, int64_t> holders;  // untampered brokers that had some of the records, with their ends
   };
 

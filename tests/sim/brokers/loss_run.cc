@@ -112,12 +112,16 @@ class LossRun {
     trimmed_->Start();
     for (const auto& [partition, state] : judge_.states().states()) {
       if (partition.topic == kTrimmedTopic) continue;
-      const ProducerOptions options{partition, Promise::kAtLeastOnce, absl::Milliseconds(random_.Between(10, 60))};
-      producers_.push_back(std::make_unique<SimProducer>(&world_, &network_, kLossClients,
-                                                         static_cast<int>(brokers_.size()), &truth_, options));
-      producers_.back()->Start();
+      StartProducer(partition, Promise::kAtLeastOnce);
     }
     return true;
+  }
+
+  void StartProducer(const TopicPartition& partition, Promise promise) {
+    const ProducerOptions options{partition, promise, absl::Milliseconds(random_.Between(10, 60))};
+    producers_.push_back(std::make_unique<SimProducer>(&world_, &network_, kLossClients,
+                                                       static_cast<int>(brokers_.size()), &truth_, options));
+    producers_.back()->Start();
   }
 
   // ---- the outage ----
@@ -129,6 +133,7 @@ class LossRun {
     for (const auto& volume : victim.volumes()) images.emplace_back(*volume);
     const uint64_t kind = random_.Below(8);
     const bool recent = kind >= 3 || random_.OneIn(2);
+    if (kind == 7) return StopWithUnacknowledgedRecords(victim);
     if (!recent) loop_.StepUntil(kRecognizedAge, nullptr);
     if (random_.OneIn(3)) CutOff(AnyBroker());
     StepFor(2500);
@@ -144,6 +149,14 @@ class LossRun {
     loop_.StepUntil(absl::Milliseconds(600), nullptr);
     network_.HealAll();
     Tamper(kind, victim, images, recent);
+  }
+
+  // The others elect a leader without it, so it must truncate them, and list no loss.
+  void StopWithUnacknowledgedRecords(SimBroker& leader) {
+    CutOff(leader);
+    StepFor(400);
+    outage_.StopGracefully(leader);
+    network_.HealAll();
   }
 
   void CutOff(const SimBroker& alone) {
@@ -256,9 +269,24 @@ class LossRun {
     judge_.JudgeLogs();
     if (shares_ != nullptr) shares_->Finish();
     FailOnViolation(parts_);
-    if (second_site_ == nullptr || !loop_.ok()) return;
-    second_site_->Finish();
-    AfterEvent();
+    if (!loop_.ok()) return;
+    if (second_site_ != nullptr) {
+      second_site_->Finish();
+      AfterEvent();
+    } else if (shares_ == nullptr && !outage_.has_absent()) {
+      RestartUnderLoad();
+    }
+  }
+
+  // B41.
+  void RestartUnderLoad() {
+    truth_.ExpectOnlyPlannedHandovers();
+    for (int32_t i = 0; i < 3; ++i) StartProducer({"alpha", i}, Promise::kMayBeLost);
+    outage_.RestartInTurn(kProgressTimeout);
+    for (const auto& producer : producers_) producer->Drain();
+    if (!loop_.Await(absl::Seconds(60), "not quiet after a rolling restart", [this] { return WhyNotQuiet(); })) return;
+    judge_.JudgeLogs();
+    FailOnViolation(parts_);
   }
 
   std::string WhyNotQuiet() {
@@ -276,7 +304,8 @@ class LossRun {
   }
 
   std::string WhyNotReported(const TopicPartition& partition, const ElectionChecker::Lost& lost) const {
-    if (lost.emptied && !losses_.Find(partition, "").has_value()) return "that is not reported (B32)";
+    if ((lost.emptied || lost.outdated) && !losses_.Find(partition, "").has_value())
+      return "that is not reported (B32)";
     if (lost.forced) {
       const auto entry = losses_.Find(partition, cluster::kUncleanElectionLoss);
       if (!entry.has_value()) return "its unclean election is not reported (B32)";

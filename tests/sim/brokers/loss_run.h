@@ -11,9 +11,10 @@
 // - Elections lose no more than that model allows (election_checker.h), and nothing else is lost (cluster_judge.h).
 // - A forced election that loses records is in the list of losses, as acknowledged exactly if the operator asked for
 // it.
-// - So is a sole replica that starts again without its log.
+// - So is a sole replica that starts again without its log, or with an old one.
 // - A broker that returns with lost records sets them aside, and the list names the partition.
 // - No other loss is reported (loss_checker.h).
+// - A rolling restart at the end loses no record that was acknowledged with acks=1.
 #pragma once
 
 #include <cstdint>

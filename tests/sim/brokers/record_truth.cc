@@ -112,7 +112,7 @@ void RecordTruth::JudgeStream(size_t index, const std::vector<std::vector<int64_
     if (record.offset >= 0 && record.offset < start) continue;
     const std::string what = absl::StrCat(stream.partition.ToString(), ": record ", index, ":", n);
     if (offsets[n].empty()) {
-      if (record.acknowledged && stream.promise != Promise::kMayBeLost)
+      if (record.acknowledged && (only_handovers_ || stream.promise != Promise::kMayBeLost))
         return Violated(absl::StrCat(what, " was acknowledged at offset ", record.offset, " and is lost"));
       continue;
     }

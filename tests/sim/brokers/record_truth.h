@@ -47,6 +47,9 @@ class RecordTruth {
   // The guarantees allow that what was acknowledged so far from `offset` on is lost.
   void GiveUp(const TopicPartition& partition, int64_t offset);
 
+  // No fault follows the first record of a stream with acks=1, so none of its records may be lost (B41).
+  void ExpectOnlyPlannedHandovers() { only_handovers_ = true; }
+
   // Whether the log of a partition, from `start` up to its high watermark, keeps every promise.
   void JudgeLog(const TopicPartition& partition, const RecordLog& log, int64_t start = 0);
   // The same for the compacted topic: no key is back after its deletion, and none is lost.
@@ -75,6 +78,7 @@ class RecordTruth {
   std::vector<Stream> streams_;
   std::map<TopicPartition, int64_t> acknowledged_end_;
   std::map<TopicPartition, RecordLog> seen_;
+  bool only_handovers_ = false;
   uint64_t read_ = 0;
   uint64_t acknowledged_ = 0;
   std::string violation_;
