@@ -86,6 +86,8 @@ class SnapshotStore {
   virtual absl::StatusOr<std::unique_ptr<SnapshotReader>> OpenReader() = 0;
   virtual absl::StatusOr<std::unique_ptr<SnapshotInstaller>> BeginInstall(const SnapshotMeta& meta) = 0;
   virtual uint64_t bytes_on_disk() const = 0;
+  // The store has read its files again in the background, and one is corrupt. The next start would find that too.
+  virtual bool scrub_found_damage() const { return false; }
 };
 
 }  // namespace synod::interfaces

@@ -415,6 +415,7 @@ NodeStatus Node::Status() const {
   status.snapshot_index = scheduler_.durable_index();
   status.log_bytes = deps_.log->bytes_on_disk();
   status.queued_bytes = proposer_.queued_bytes();
+  status.snapshot_damaged = deps_.snapshots->scrub_found_damage();
   status.snapshot_bytes = deps_.snapshots->bytes_on_disk();
   status.writes_stopped = digests_.writes_stopped();
   status.refusing_growth = ShortOf() != interfaces::Shortage::kNone;

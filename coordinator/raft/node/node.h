@@ -135,6 +135,7 @@ struct NodeStatus {
   LogIndex snapshot_index;
   uint64_t log_bytes = 0;
   uint64_t snapshot_bytes = 0;
+  bool snapshot_damaged = false;
   uint64_t queued_bytes = 0;     // of commands that wait to be logged
   bool writes_stopped = false;   // D13: no majority agrees on the state
   bool refusing_growth = false;  // L11

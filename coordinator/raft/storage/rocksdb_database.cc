@@ -1,11 +1,13 @@
 #include "coordinator/raft/storage/rocksdb_database.h"
 
+#include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/metadata.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <limits>
 #include <mutex>
@@ -263,6 +265,27 @@ absl::Status Database::AdjustCompaction(uint64_t live_bytes) {
 }
 
 absl::Status Database::background_error() const { return errors_->first().status; }
+
+std::vector<std::string> Database::TableFiles() const {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_->GetLiveFilesMetaData(&tables);
+  std::vector<std::string> paths;
+  paths.reserve(tables.size());
+  for (const rocksdb::LiveFileMetaData& table : tables) paths.push_back(table.db_path + table.name);
+  return paths;
+}
+
+absl::Status Database::VerifyTable(const std::string& path) const {
+  std::unique_ptr<rocksdb::RandomAccessFile> file;
+  rocksdb::Status status = env_->NewRandomAccessFile(path, &file, rocksdb::EnvOptions());
+  if (status.ok()) {
+    file->InvalidateCache(0, 0).PermitUncheckedError();
+    status = rocksdb::VerifySstFileChecksum(db_->GetOptions(), rocksdb::EnvOptions(), path);
+    file->InvalidateCache(0, 0).PermitUncheckedError();
+  }
+  if (status.ok() || std::ranges::count(TableFiles(), path) == 0) return absl::OkStatus();
+  return status.IsPathNotFound() ? absl::DataLossError(path + " is missing") : FromRocksRead(status, path);
+}
 
 absl::StatusOr<std::string> Database::Get(std::string_view key) {
   rocksdb::ReadOptions options;

@@ -70,6 +70,9 @@ class Database {
   absl::Status AdjustCompaction(uint64_t live_bytes);
   // NotFound if there is no such key; DataLoss if it can't be read.
   absl::StatusOr<std::string> Get(std::string_view key);
+  std::vector<std::string> TableFiles() const;
+  // Reads one of those from the device. DataLoss: it is corrupt. OK if compaction has replaced it.
+  absl::Status VerifyTable(const std::string& path) const;
   // OK, or the error after which RocksDB refuses writes until the database is opened again. DataLoss: it found damage.
   absl::Status background_error() const;
   // Another database has taken this one's place: its folder goes when the last owner does.

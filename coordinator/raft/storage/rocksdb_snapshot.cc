@@ -262,7 +262,12 @@ void RocksDbSnapshotStore::Write(std::vector<SnapshotRecord> changes, SnapshotMe
 void RocksDbSnapshotStore::RunWrites() {
   std::unique_lock lock(mutex_);
   while (true) {
-    wake_.wait(lock, [this] { return job_ || stopping_; });
+    if (!wake_.wait_until(lock, scrubber_.next_step(), [this] { return job_ || stopping_; })) {
+      lock.unlock();
+      scrubber_.Step(live().get());
+      lock.lock();
+      continue;
+    }
     if (!job_) return;
     Job job = *std::move(job_);
     job_.reset();

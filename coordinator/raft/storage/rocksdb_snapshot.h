@@ -22,6 +22,7 @@
 #include "coordinator/raft/interfaces/snapshot_store.h"
 #include "coordinator/raft/storage/database_budget.h"
 #include "coordinator/raft/storage/key_format.h"
+#include "coordinator/raft/storage/snapshot_scrubber.h"
 
 namespace rocksdb {
 class Env;
@@ -40,6 +41,8 @@ struct SnapshotStoreOptions {
   // wiped (R46).
   bool create = false;
   DatabaseBudget budget;
+  // How often each file of the snapshot is verified while the server runs.
+  std::chrono::milliseconds scrub_interval = std::chrono::hours(24);
   rocksdb::Env* env = nullptr;  // nullptr: the real file system. Outlives the store and its readers.
 };
 
@@ -66,6 +69,7 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   absl::StatusOr<std::unique_ptr<interfaces::SnapshotInstaller>> BeginInstall(
       const interfaces::SnapshotMeta& meta) override;
   uint64_t bytes_on_disk() const override;
+  bool scrub_found_damage() const override { return scrubber_.found_damage(); }
 
   // `estimate` returns about how many bytes the records of the current state take; Write calls it. Without one, all
   // that is stored counts as obsolete, and the database is compacted early.
@@ -115,6 +119,8 @@ class RocksDbSnapshotStore : public interfaces::SnapshotStore {
   const std::unique_ptr<DatabaseOptions> database_options_;
   Executor* const loop_;
   std::function<uint64_t()> live_bytes_estimate_;
+
+  SnapshotScrubber scrubber_{options_.scrub_interval};  // on the write thread
 
   // Held over a whole durable step: at most one write, switch or replacement of CURRENT at a time.
   std::mutex step_mutex_;

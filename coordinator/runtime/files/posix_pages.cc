@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 
 #include "absl/strings/str_cat.h"
@@ -18,7 +19,7 @@
 namespace synod::storage {
 namespace {
 
-// Size and alignment of a direct write.
+// Size and alignment of a direct read or write.
 constexpr size_t kDirectBlockBytes = 4096;
 
 size_t PageBytes() {
@@ -71,6 +72,36 @@ absl::Status DetachPage(File* file, const std::string& path, uint64_t size) {
   if (written) return absl::OkStatus();
   const std::string text = absl::StrCat("direct write before truncating ", path, ": ", std::strerror(error));
   return fd >= 0 && error == EIO ? absl::DataLossError(text) : absl::UnavailableError(text);
+}
+
+UncachedReader::UncachedReader(File* file) : file_(file) { SetDirect(true); }
+
+UncachedReader::~UncachedReader() { SetDirect(false); }
+
+void UncachedReader::SetDirect(bool direct) {
+  const int fd = DescriptorOf(*file_);
+  const int flags = fd < 0 || direct == direct_ ? -1 : fcntl(fd, F_GETFL);
+  if (flags >= 0 && fcntl(fd, F_SETFL, direct ? flags | O_DIRECT : flags & ~O_DIRECT) == 0) direct_ = direct;
+}
+
+absl::StatusOr<size_t> UncachedReader::Read(uint64_t offset, size_t n, char* out) {
+  if (!direct_) return file_->Read(offset, n, out);
+  const auto* const wrapper = dynamic_cast<const FileWrapper*>(file_);
+  if (wrapper != nullptr && !wrapper->FlushBefore(offset + n)) return absl::UnavailableError("the disk is behind");
+  const size_t skipped = offset % kDirectBlockBytes;
+  const size_t size = (skipped + n + kDirectBlockBytes - 1) / kDirectBlockBytes * kDirectBlockBytes;
+  const std::unique_ptr<char, decltype(&std::free)> blocks(
+      static_cast<char*>(std::aligned_alloc(kDirectBlockBytes, size)), &std::free);
+  const ssize_t got =
+      blocks == nullptr ? -1 : pread(DescriptorOf(*file_), blocks.get(), size, static_cast<off_t>(offset - skipped));
+  if (got < 0 && errno == EIO) return absl::DataLossError(absl::StrCat("direct read: ", std::strerror(errno)));
+  if (got < 0) {
+    SetDirect(false);
+    return file_->Read(offset, n, out);
+  }
+  const size_t count = std::min(n, static_cast<size_t>(got) - std::min(static_cast<size_t>(got), skipped));
+  std::memcpy(out, blocks.get() + skipped, count);
+  return count;
 }
 
 std::unique_ptr<MappedBytes> MappedBytes::Map(const File& file, uint64_t position, size_t size) {

@@ -40,6 +40,24 @@ bool CanSendPages(const File& file);
 // Unavailable: the write was refused, for example for lack of space, and the file is intact.
 absl::Status DetachPage(File* file, const std::string& path, uint64_t size);
 
+// Reads from the device, and neither uses nor fills the page cache. Where the file system cannot do that, it reads
+// through the cache. Any thread but the loop's.
+class UncachedReader final : public Readable {
+ public:
+  // `file` must outlive it, and must not be read otherwise while it lives.
+  explicit UncachedReader(File* file);
+  ~UncachedReader() override;
+  UncachedReader(const UncachedReader&) = delete;
+
+  absl::StatusOr<size_t> Read(uint64_t offset, size_t n, char* out) override;
+
+ private:
+  void SetDirect(bool direct);
+
+  File* const file_;
+  bool direct_ = false;
+};
+
 // Bytes of a file, mapped but not loaded. Any thread.
 class MappedBytes {
  public:

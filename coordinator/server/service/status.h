@@ -104,6 +104,7 @@ struct ServerStatus {
   Zxid history_floor;  // K5; 0: no restore, recovery or import has jumped
   uint64_t znodes = 0, sessions = 0, ephemerals = 0, watches = 0, connections = 0;
   uint64_t memory_bytes = 0, log_bytes = 0, snapshot_bytes = 0;
+  bool snapshot_damaged = false;
   uint64_t window_bytes = 0;  // of past events (W3)
   Zxid window_begin;          // every event after it is in the window
   EnsembleId ensemble;

@@ -73,6 +73,8 @@ void OwnNames(const service::ServerStatus& status, const service::ServiceStats& 
   out->Gauge("synod_zxid", "Zxid of the last applied command").Add(status.zxid.value());
   out->Gauge("synod_state_bytes", "Memory used by znodes and sessions, in bytes").Add(status.memory_bytes);
   out->Gauge("synod_log_bytes", "Size of the log on disk, in bytes").Add(status.log_bytes);
+  out->Gauge("synod_snapshot_damaged", "1 if the daily verification found the snapshot on disk corrupt")
+      .Add(status.snapshot_damaged ? 1 : 0);
   out->Gauge("synod_snapshot_bytes", "Size of the snapshot on disk, in bytes").Add(status.snapshot_bytes);
   out->Gauge("synod_damaged_records", "Corrupt log records that are waiting for repair").Add(status.damaged_records);
   out->Gauge("synod_writes_stopped", "1 if writes are stopped because no majority of servers has the same state digest")

@@ -80,6 +80,7 @@ ServerStatus StatusReporter::Status() const {
   out.window_bytes = state.window().bytes();
   out.window_begin = state.window().begin().zxid;
   out.log_bytes = status.log_bytes;
+  out.snapshot_damaged = status.snapshot_damaged;
   out.snapshot_bytes = status.snapshot_bytes;
   out.ensemble = status.ensemble;
   out.lineage = status.lineage.IdOr(status.ensemble);

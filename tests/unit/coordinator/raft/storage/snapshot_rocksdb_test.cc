@@ -2,7 +2,9 @@
 // it is.
 #include <gtest/gtest.h>
 
+#include "coordinator/raft/storage/rocksdb_database.h"
 #include "coordinator/raft/storage/rocksdb_record_writer.h"
+#include "coordinator/raft/storage/snapshot_scrubber.h"
 #include "tests/support/rocksdb_snapshot_harness.h"
 
 namespace synod::sim {
@@ -393,6 +395,27 @@ TEST(RocksDbSnapshot, WhatIncompleteInstallsLeftIsDeletedAtTheNextStart) {  // D
   for (const std::string& file : h.fs->Files()) {
     EXPECT_TRUE(file.starts_with("/data/snapshot/db-1/") || file == "/data/snapshot/CURRENT") << file;
   }
+}
+
+TEST(RocksDbSnapshot, TheScrubberFindsACorruptFileOfARunningServer) {
+  const Base base = MakeBase();
+  RocksDbSnapshotHarness h(base.disk);
+  const storage::DatabaseOptions options(h.Options().env, {});
+  const auto database = storage::Database::Open(options, "/data/snapshot/db-1", /*create=*/false);
+  ASSERT_TRUE(database.ok()) << database.status();
+  storage::SnapshotScrubber scrubber(std::chrono::hours(1));
+  const std::vector<std::string> files = (*database)->TableFiles();
+  const auto pass = [&] {
+    for (size_t i = 0; i < files.size(); ++i) scrubber.Step(database->get());
+    return scrubber.found_damage();
+  };
+  ASSERT_FALSE(files.empty());
+  EXPECT_FALSE(pass());
+  h.fs->FlipBit(files.front(), 20, 0);
+  EXPECT_TRUE(pass());
+  EXPECT_GT(scrubber.next_step(), storage::SnapshotScrubber::Clock::now() + std::chrono::minutes(30));
+  h.fs->FlipBit(files.front(), 20, 0);
+  EXPECT_FALSE(pass());
 }
 
 TEST(RocksDbSnapshot, AReplacedDatabaseIsRemovedWhenItsLastReaderIsGone) {
