@@ -45,6 +45,14 @@ struct DiskReport {
   std::map<std::string, std::string> directories;  // by path, those that are "slow", "full" or "offline"
   Replicas slow;
   Replicas offline;
+  // The replicas with records that no other has supplied yet (B45), and the first such range.
+  struct Gaps {
+    int32_t replicas = 0;
+    TopicPartition partition = {};
+    int64_t from_offset = 0, end_offset = 0;
+    std::vector<BrokerId> unheard = {};  // replicas that may have the records
+    bool operator==(const Gaps&) const = default;
+  } gaps = {};
   bool operator==(const DiskReport&) const = default;
 };
 

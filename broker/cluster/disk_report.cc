@@ -25,12 +25,33 @@ DiskReport::Replicas DecodeReportedReplicas(const Parsed* topics) {
   return replicas;
 }
 
+Json EncodeReportedGaps(const DiskReport::Gaps& gaps) {
+  Json unheard = Json::array();
+  for (const BrokerId id : gaps.unheard) unheard.push_back(id.value());
+  return {{"replicas", gaps.replicas},       {"topic", gaps.partition.topic}, {"partition", gaps.partition.partition},
+          {"from_offset", gaps.from_offset}, {"end_offset", gaps.end_offset}, {"unheard", unheard}};
+}
+
+DiskReport::Gaps DecodeReportedGaps(const Parsed* json) {
+  DiskReport::Gaps gaps;
+  const Parsed* const unheard = json != nullptr && json->is_object() ? Member(*json, "unheard") : nullptr;
+  const bool valid = unheard != nullptr && ReadIdList(*unheard, &gaps.unheard).ok() &&
+                     ReadNumber(*json, "replicas", &gaps.replicas).ok() &&
+                     ReadText(*json, "topic", &gaps.partition.topic).ok() &&
+                     ReadNumber(*json, "partition", &gaps.partition.partition).ok() &&
+                     ReadNumber(*json, "from_offset", &gaps.from_offset).ok() &&
+                     ReadNumber(*json, "end_offset", &gaps.end_offset).ok();
+  return valid && gaps.replicas > 0 && gaps.from_offset < gaps.end_offset ? gaps : DiskReport::Gaps();
+}
+
 }  // namespace
 
 Json EncodeDiskReport(const DiskReport& report) {
-  return {{"directories", report.directories},
-          {"slow", EncodeReportedReplicas(report.slow)},
-          {"offline", EncodeReportedReplicas(report.offline)}};
+  Json json = {{"directories", report.directories},
+               {"slow", EncodeReportedReplicas(report.slow)},
+               {"offline", EncodeReportedReplicas(report.offline)}};
+  if (report.gaps.replicas > 0) json["gaps"] = EncodeReportedGaps(report.gaps);
+  return json;
 }
 
 DiskReport DecodeDiskReport(const Parsed& json) {
@@ -43,6 +64,7 @@ DiskReport DecodeDiskReport(const Parsed& json) {
   }
   report.slow = DecodeReportedReplicas(Member(json, "slow"));
   report.offline = DecodeReportedReplicas(Member(json, "offline"));
+  report.gaps = DecodeReportedGaps(Member(json, "gaps"));
   return report;
 }
 

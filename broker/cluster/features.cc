@@ -29,13 +29,12 @@ bool AllReplicasAreKnown(const ClusterImage& image) {
 }  // namespace
 
 Features SupportedFeatures(const std::vector<std::string>& held_back) {
-  Features features = {std::string(kPurgedOffsetFeature),   std::string(kTransactionsFeature),
-                       std::string(kConsumerGroupsFeature), std::string(kLogDirsFeature),
-                       std::string(kLogComparisonFeature),  std::string(kTopicLinksFeature),
-                       std::string(kUndeleteFeature),       std::string(kEligibleReplicasFeature),
-                       std::string(kKeptOffsetsFeature),    std::string(kLinkChangesFeature),
-                       std::string(kAclRangesFeature),      std::string(kShareGroupsFeature),
-                       std::string(kAgreedStartFeature),    std::string(kRepairFeature)};
+  Features features = {
+      std::string(kPurgedOffsetFeature), std::string(kTransactionsFeature),     std::string(kConsumerGroupsFeature),
+      std::string(kLogDirsFeature),      std::string(kLogComparisonFeature),    std::string(kTopicLinksFeature),
+      std::string(kUndeleteFeature),     std::string(kEligibleReplicasFeature), std::string(kKeptOffsetsFeature),
+      std::string(kLinkChangesFeature),  std::string(kAclRangesFeature),        std::string(kShareGroupsFeature),
+      std::string(kAgreedStartFeature),  std::string(kRepairFeature),           std::string(kGapsFeature)};
   for (const std::string& name : held_back) features.erase(name);
   return features;
 }

@@ -39,6 +39,8 @@ inline constexpr std::string_view kEligibleReplicasFeature = "eligible.replicas"
 inline constexpr std::string_view kAgreedStartFeature = "agreed.start";
 // A replica fetches its damaged records from any other, instead of truncating its log (B44).
 inline constexpr std::string_view kRepairFeature = "repair.in.place";
+// A follower passes records that no replica has, and an operator can accept their loss (B45).
+inline constexpr std::string_view kGapsFeature = "record.gaps";
 
 // What a broker of this release lists when it registers, without those that its operator holds back.
 Features SupportedFeatures(const std::vector<std::string>& held_back = {});

@@ -1,6 +1,7 @@
 // The rules that only a cluster without the feature `agreed.start` needs: one that has a broker of release 0.5 or
 // earlier. There each replica applies retention by itself, and followers erase below their leader's start offset. So a
-// deletion lasts only if every replica that can be elected has stored it (B34). Pure.
+// deletion lasts only if every replica that can be elected has stored it (B34). Such a cluster also lacks the feature
+// `repair.in.place`, so a follower repairs damage by truncating its log there and fetching the rest again. Pure.
 #pragma once
 
 #include <algorithm>
@@ -27,6 +28,13 @@ inline bool MustStoreStartToJoin(const PartitionState& state, BrokerId follower,
 
 // Whether a deletion waits for a replica that is neither registered nor in sync.
 inline bool HoldsUpDeletion(const PartitionState& state, BrokerId absent) { return state.eligible.contains(absent); }
+
+// Whether a follower may truncate at its damage. While the ISR counts on it, what follows may be the last copy.
+inline bool MayTruncateToRepair(bool listed_in_sync) { return !listed_in_sync; }
+
+// Whether a follower that was removed from the ISR must fetch again before it joins, because it may have truncated
+// since. One that had the whole log is exempt, since a fetch session does not repeat an idle fetch.
+inline bool MustFetchAgainToJoin(int64_t follower_end, int64_t leader_end) { return follower_end < leader_end; }
 
 // The offset below which a follower erases.
 inline int64_t StartToFollow(int64_t leader_start, int64_t own_end) { return std::min(leader_start, own_end); }

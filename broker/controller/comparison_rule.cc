@@ -256,6 +256,11 @@ cluster::PartitionState StateAfter(const Comparison& comparison, const cluster::
   if (!gave_up && log.end_offset > 0) next.alone_at = {log.last_epoch, log.end_offset};
   next.eligible = comparison.holders;
   next.eligible.erase(next.leader);
+  // The leader could resign in favour of an eligible replica, and that one may lack committed records.
+  std::erase_if(next.eligible, [&](const auto& holder) {
+    const auto report = reports.find(holder.first);
+    return !log.damaged && report != reports.end() && report->second != nullptr && report->second->damaged;
+  });
   if (!leader.features.contains(cluster::kEligibleReplicasFeature)) next.eligible.clear();
   if (next.eligible.empty()) next.eligible_offset = 0;
   return next;

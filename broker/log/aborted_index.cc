@@ -64,6 +64,15 @@ void AbortedIndex::Add(const AbortedTransaction& aborted) {
   recent_.clear();
 }
 
+void AbortedIndex::Insert(const AbortedTransaction& aborted) {
+  if (aborted.marker_offset < dropped_below_) return;
+  std::vector<AbortedTransaction> later = Overlapping(aborted.marker_offset + 1, INT64_MAX);
+  std::ranges::sort(later, {}, &AbortedTransaction::marker_offset);
+  CutFrom(aborted.marker_offset);
+  Add(aborted);
+  for (const AbortedTransaction& entry : later) Add(entry);
+}
+
 std::vector<AbortedTransaction> AbortedIndex::Overlapping(int64_t from, int64_t to) const {
   from = std::max(from, dropped_below_);
   std::vector<AbortedTransaction> found;

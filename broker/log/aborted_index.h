@@ -26,6 +26,8 @@ class AbortedIndex {
   };
 
   void Add(const AbortedTransaction& aborted);
+  // As Add, for a marker anywhere. It replaces an entry for the same marker.
+  void Insert(const AbortedTransaction& aborted);
   // Those that overlap the offsets [from, to), sorted by first offset.
   std::vector<AbortedTransaction> Overlapping(int64_t from, int64_t to) const;
   // Whether the producer's finished batch at `offset` was aborted, or lies where entries were dropped.

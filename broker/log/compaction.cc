@@ -180,6 +180,11 @@ class Pass {
   absl::Status NoteKeys(const BatchScanner& scanner) {
     const BatchHeader& batch = scanner.header();
     if (full_ || batch.next_offset() <= plan_.cleaned_offset) return absl::OkStatus();
+    if (batch.base_offset >= plan_.limit_offset) {
+      known_to_ = batch.base_offset;
+      full_ = true;
+      return absl::OkStatus();
+    }
     if (!latest_.empty() && latest_.size() + static_cast<size_t>(batch.record_count) > plan_.max_keys) {
       full_ = true;
       return absl::OkStatus();
@@ -360,6 +365,7 @@ Segment& CompactionGroup::ReplaceIn(LogState* state) const {
   if (end == state->segments.end()) state->index = index;
   state->segments.erase(first + 1, end);
   state->gaps = true;
+  state->RemoveDamage(repaired);
   return *first = merged;
 }
 

@@ -10,6 +10,8 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,6 +32,7 @@ struct CompactionGroup {
   SegmentIndex index;
   int64_t purged_offset = 0;  // after the last expired tombstone or marker that it lacks
   bool changed = false;       // else there is no file: the segment stays as it is
+  OffsetRange repaired;       // it has another replica's batches for these offsets (B44)
 
   int64_t from() const { return segments.front().base_offset; }
   // Lists `merged` in place of `segments`, and returns it there.
@@ -50,6 +53,9 @@ struct CompactionPlan {
   int64_t keep_tombstones_from = 0;  // at most cleaned_offset, so that their values are gone from the disk first
   int64_t index_interval_bytes = 4096;
   size_t max_keys = kMaxKeys;
+  int64_t limit_offset = INT64_MAX;  // no batch from here on supersedes another
+  // Set if it installs a SegmentDraft instead of running. It expires when the log is truncated.
+  std::optional<std::weak_ptr<const void>> draft;
   AbortedIndex aborted;
   std::vector<int64_t> last_markers;   // sorted offsets of the markers that are kept for their producers
   int64_t purged_offset = 0;           // the log's

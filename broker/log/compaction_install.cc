@@ -46,12 +46,15 @@ bool CompactionInstall::IsUnchanged(const CompactionGroup& group) const {
 absl::StatusOr<CompactionInstall::Effect> CompactionInstall::ComputeEffect() const {
   if (plan_->removed_markers && plan_->purged_offset != parts_.purged.value())
     return absl::AbortedError("the purged offset changed during the pass");
+  const bool repairs = plan_->draft.has_value();
+  if (repairs && (plan_->draft->expired() || !IsUnchanged(plan_->groups.front())))
+    return absl::AbortedError("the segment changed during its repair");
   Effect effect{{}, plan_->cleaned_offset, parts_.purged.value(), parts_.rewind.value()};
   // The cleaned offset is not enough: recovery may finish a swap whose checkpoint was never renamed.
   effect.rewind_state.compacted_offset = std::max(effect.rewind_state.compacted_offset, plan_->cleaned_offset);
   for (const CompactionGroup& group : plan_->groups) {
     // The next start tells from the cleaned offset that the last segment was replaced.
-    if (group.keeps_last_batch && effect.cleaned_offset <= group.from()) break;
+    if (group.keeps_last_batch && effect.cleaned_offset <= group.from() && !repairs) break;
     if (IsUnchanged(group)) {
       effect.purged_offset = std::max(effect.purged_offset, group.purged_offset);
       if (group.changed) effect.swapped.push_back(&group);
@@ -122,7 +125,9 @@ absl::Status CompactionInstall::Swap(absl::FunctionRef<absl::Status()> rename_ch
         WriteFile(files, parts_.directory.PathOf(merged.IndexName()), group->index.Encode(merged.bytes));
     if (!IsShortage(indexed)) SYNOD_RETURN_IF_ERROR(indexed);
   }
-  return absl::OkStatus();
+  // Nothing else would tell the next start that the last segment has a new file, whose name may not be durable.
+  if (!plan_->draft.has_value() || !plan_->groups.front().keeps_last_batch) return absl::OkStatus();
+  return files->SyncDirectory(parts_.directory.path());
 }
 
 void CompactionInstall::Abandon(const absl::Status& why) {

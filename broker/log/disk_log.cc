@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/log/client_batch.h"
 #include "broker/log/invariant.h"
+#include "broker/log/placeholder.h"
 #include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/crc32c.h"
@@ -43,19 +44,32 @@ DiskLog::DiskLog(std::unique_ptr<LogFiles> own, LogFiles* files, std::string pat
       segments_(&directory_, &settings_, std::move(recovered.state)),
       syncer_(&directory_, &segments_, recovered.synced_offset, recovered.checkpoint_offset, recovered.clean) {}
 
-int64_t DiskLog::compacted_offset() const {
-  // A log that starts anew counts as cleaned up to its start.
-  return std::max(rewind_state().compacted_offset,
-                  state().cleaned_offset > start_offset() ? state().cleaned_offset : 0);
+void DiskLog::SetEndInDoubt(bool in_doubt) {
+  if (in_doubt == end_in_doubt()) return;
+  segments_.SetEndInDoubt(in_doubt);
+  syncer_.OnChanged();
+  syncer_.RequireCheckpoint();
 }
 
-int64_t DiskLog::damaged_end() const {
-  return state().damage.empty() ? -1 : std::ranges::max(state().damage, {}, &Damage::to).to;
-}
-
-absl::Status DiskLog::Repair(std::string_view batches) {
-  const std::optional<OffsetRange> range = RepairableRange();
-  return range.has_value() ? repair_.Write(*range, batches) : absl::FailedPreconditionError("nothing can be repaired");
+absl::StatusOr<SegmentCheck> DiskLog::PlanCheck(const SegmentCheck::Place& place) {
+  SYNOD_VERIFY(!segments_.empty(), "checking offset ", place.offset, " of a log without segments");
+  const size_t i = segments_.Locate(place.offset);
+  const Segment& segment = segments_[i];
+  SegmentCheck check{.file_system = directory_.files()->file_system(),
+                     .path = directory_.PathOf(segment.LogName()),
+                     .from = place,
+                     .end = {segments_.EndOf(i), segment.file_id, segment.bytes},
+                     .gaps = state().gaps};
+  if (place.file_id != segment.file_id || place.position > segment.bytes) {
+    SegmentIndex::Entry entry;
+    if (place.offset > segment.base_offset) {
+      SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments_.IndexOf(i));
+      entry = index.ForOffset(place.offset - segment.base_offset);
+    }
+    check.from = {segment.base_offset + entry.offset, segment.file_id, entry.position};
+  }
+  for (const EpochTable::Entry& entry : state().epochs.entries()) check.epochs[entry.start_offset] = entry.epoch;
+  return check;
 }
 
 absl::StatusOr<bool> DiskLog::CompactionReaches(int64_t offset) {
@@ -78,6 +92,7 @@ absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {
 
 void DiskLog::Added(const BatchHeader& batch, std::string_view bytes, int64_t now_ms) {
   segments_.Add(batch, bytes, now_ms);
+  if (IsPlaceholder(batch)) syncer_.RequireCheckpoint();
   syncer_.OnAppended(batch.size_bytes());
 }
 
@@ -126,6 +141,9 @@ absl::StatusOr<Appended> DiskLog::AppendAsLeader(const OwnedBytes& batch, Leader
     SYNOD_RETURN_IF_ERROR(directory_.files()->space()->Admit(0));
   if (result.error != ErrorCode::kNone) return result;
   if (verdict.duplicate != nullptr) {
+    // The producer may never have had an acknowledgement, and must not get one for records that are lost.
+    if (state().IsDamaged({verdict.duplicate->last_offset, verdict.duplicate->last_offset + 1}))
+      return Appended{ErrorCode::kKafkaStorageError, "the stored copy of this batch is damaged"};
     result.duplicate = true;
     result.base_offset = verdict.duplicate->base_offset;
     result.last_offset = verdict.duplicate->last_offset;

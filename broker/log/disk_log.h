@@ -68,10 +68,11 @@ class DiskLog final : public PartitionLog {
   int64_t start_offset() const override { return state().start_offset; }
   int64_t end_offset() const override { return state().end_offset; }
   int64_t size_bytes() const override { return segments_.size_bytes(); }
-  int64_t damaged_from() const override { return state().damage.empty() ? -1 : state().damage.front().from; }
-  int64_t damaged_end() const override;
-  std::optional<OffsetRange> RepairableRange() const override { return repair_.Next(compacted_offset()); }
-  absl::Status Repair(std::string_view batches) override;
+  const std::vector<OffsetRange>& damage() const override { return state().damage; }
+  bool end_in_doubt() const override { return state().end_in_doubt; }
+  void SetEndInDoubt(bool in_doubt) override;
+  RangeRepair& repair() override { return repair_; }
+  absl::StatusOr<SegmentCheck> PlanCheck(const SegmentCheck::Place& place) override;
   void DistrustPageCache() override { segments_.DistrustPageCache(); }
   std::optional<UnreadableSegment> unreadable_segment() const override { return segments_.unreadable_segment(); }
   void ForgetUnreadableSegment() override { segments_.ForgetUnreadableSegment(); }
@@ -136,13 +137,15 @@ class DiskLog final : public PartitionLog {
   std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) override {
     return compactor_.Begin(LastStableOffset(high_watermark), now_ms);
   }
+  int64_t cleaned_offset() const override { return state().cleaned_offset; }
+  bool CompactTo(int64_t offset) override { return compactor_.CompactTo(offset); }
   bool PollCompaction() override { return compactor_.Poll(); }
   void KeepTombstonesFrom(int64_t offset) override { compactor_.KeepTombstonesFrom(offset); }
   int64_t purged_offset() const override { return purged_.value(); }
   absl::Status SetPurgedOffset(int64_t offset) override { return purged_.Store(offset); }
   const RewindState& rewind_state() const override { return rewind_.value(); }
   absl::Status SetRewindState(const RewindState& state) override { return rewind_.Store(state); }
-  int64_t compacted_offset() const override;
+  int64_t compacted_offset() const override { return state().CompactedOffset(rewind_state()); }
   absl::StatusOr<bool> CompactionReaches(int64_t offset) override;
   absl::Status CloseCleanly() override { return syncer_.Close(); }
   absl::Status Delete() override;
@@ -179,9 +182,10 @@ class DiskLog final : public PartitionLog {
   LogReader reader_{&directory_, &segments_, &syncer_, &missing_};
   TimeLookup times_{&segments_, &missing_};
   LogTruncator truncator_{&directory_, &segments_, &syncer_, &start_mark_};
-  RangeRepair repair_{&directory_, &settings_, &segments_, &syncer_};
+  SegmentDraft draft_{&directory_, &segments_, &syncer_};
+  RangeRepair repair_{{directory_, settings_, segments_, syncer_, purged_, rewind_, draft_}};
   LogRetention retention_{&directory_, &settings_, &segments_, &truncator_};
-  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_, &rewind_};
+  LogCompactor compactor_{&directory_, &settings_, &segments_, &syncer_, &retention_, &purged_, &rewind_, &draft_};
 };
 
 }  // namespace synod::broker::log

@@ -23,6 +23,15 @@ void EpochTable::CutBelow(int64_t offset) {
   if (!entries_.empty()) entries_[0].start_offset = std::max(entries_[0].start_offset, offset);
 }
 
+bool EpochTable::Learn(LeaderEpoch epoch, int64_t offset) {
+  if (At(offset) >= epoch) return At(offset) == epoch;
+  const auto next = std::ranges::upper_bound(entries_, offset, {}, &Entry::start_offset);
+  if (next == entries_.end() || next->epoch < epoch) return false;
+  const auto from = std::ranges::lower_bound(entries_, offset, {}, &Entry::start_offset);
+  entries_.insert(entries_.erase(from, next->epoch == epoch ? next + 1 : next), {epoch, offset});
+  return true;
+}
+
 LeaderEpoch EpochTable::LastWritten(int64_t end_offset) const {
   for (auto entry = entries_.rbegin(); entry != entries_.rend(); ++entry) {
     if (entry->start_offset < end_offset) return entry->epoch;

@@ -23,6 +23,9 @@ class EpochTable {
   void CutFrom(int64_t offset);
   // The log starts at `offset`: the epoch of that offset begins there.
   void CutBelow(int64_t offset);
+  // The record at `offset` is known to have `epoch`. A log that never held that record may have an earlier epoch for
+  // it. False, and no change: the table contradicts it.
+  bool Learn(LeaderEpoch epoch, int64_t offset);
   void Clear() { entries_.clear(); }
 
   // Epoch of the last record of a log that ends at `end_offset`.

@@ -147,11 +147,8 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
 }
 
 absl::Status LogReader::RecordDamage(size_t i, const Damage& found) {
-  Damage damage{std::max(found.from, segments_.state().start_offset), found.to};
-  for (const Damage& known : segments_.state().damage) {
-    if (known.from <= damage.from) damage.from = std::max(damage.from, known.to);
-  }
-  if (damage.from >= damage.to) return DamageStatus(found);
+  const Damage damage{std::max(found.from, segments_.state().start_offset), found.to};
+  if (damage.from >= damage.to || segments_.state().IsDamaged(damage)) return DamageStatus(found);
   SLOG_ERROR("{}: offsets {} to {} are corrupt", directory_.PathOf(segments_[i].LogName()), damage.from, damage.to - 1);
   segments_.AddDamage(damage);
   syncer_.OnChanged();
@@ -171,14 +168,16 @@ absl::StatusOr<size_t> LogReader::Read(int64_t offset, int64_t limit_offset, siz
                                               segments_.state().start_offset, " to ", segments_.state().end_offset));
   }
   limit_offset = std::min(limit_offset, segments_.state().end_offset);
-  for (const Damage& damage : segments_.state().damage) {
-    if (offset >= damage.from && offset < damage.to) return DamageStatus(damage);
-    if (damage.from > offset) limit_offset = std::min(limit_offset, damage.from);
-  }
+  const auto next = std::ranges::upper_bound(segments_.state().damage, offset, {}, &Damage::to);
+  std::optional<Damage> ahead;
+  if (next != segments_.state().damage.end() && next->from < std::max(limit_offset, offset + 1)) ahead = *next;
+  if (ahead.has_value() && ahead->from <= offset) return DamageStatus(*ahead);
   if (offset >= limit_offset) return size_t{0};
   missing_.Begin();
   const size_t before = out->size();
-  const absl::Status status = ReadSegments(offset, limit_offset, max_bytes, at_least_one, out);
+  const absl::Status status = ReadSegments(offset, ahead ? ahead->from : limit_offset, max_bytes, at_least_one, out);
+  // Compaction has left nothing before the damage.
+  if (status.ok() && ahead.has_value() && at_least_one && out->size() == before) return DamageStatus(*ahead);
   // Return what could be read. The next read starts at the first batch that could not.
   if (status.ok() || ((absl::IsUnavailable(status) || IsReadError(status)) && out->size() > before))
     return out->size() - before;

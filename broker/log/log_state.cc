@@ -1,9 +1,11 @@
 #include "broker/log/log_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_format.h"
 #include "broker/log/invariant.h"
+#include "broker/log/placeholder.h"
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/crc32c.h"
@@ -44,6 +46,12 @@ void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_inter
     epochs.CutFrom(end_offset);  // an epoch without records may be higher than that of a copied batch
   }
   epochs.Begin(LeaderEpoch(batch.leader_epoch), batch.base_offset);
+  if (IsPlaceholder(batch)) {
+    gaps = true;
+    LoseOpenTransactions();
+    AddDamage({std::max(batch.base_offset, start_offset), batch.next_offset()});
+    producers.Clear();  // their next sequence numbers are unknown
+  }
   producers.Append(batch, now_ms);
   if (TransactionTable::Concerns(batch)) {
     transactions.Append(batch, bytes, now_ms);
@@ -58,18 +66,35 @@ void LogState::RaiseCleanedOffset(int64_t offset) {
   transactions.mutable_aborted()->DropBelow(cleaned_offset);
 }
 
-void LogState::RemoveDamageBelow(int64_t offset) {
-  int64_t end = offset;
-  for (; !damage.empty() && damage.front().from <= offset; damage.erase(damage.begin()))
-    end = std::max(end, damage.front().to);
-  if (end > offset) damage.insert(damage.begin(), {offset, end});
+int64_t LogState::CompactedOffset(const RewindState& stored) const {
+  // A log that starts anew counts as cleaned up to its start.
+  return std::max(stored.compacted_offset, cleaned_offset > start_offset ? cleaned_offset : 0);
 }
 
 void LogState::AddDamage(Damage found) {
-  if (damage.empty()) transactions_in_doubt = false;
-  const auto behind =
-      std::find_if(damage.begin(), damage.end(), [&](const Damage& known) { return known.from >= found.from; });
-  if (behind == damage.end() || behind->from != found.from) damage.insert(behind, found);
+  if (found.from >= found.to) return;
+  const auto first = std::ranges::lower_bound(damage, found.from, {}, &Damage::to);
+  auto last = first;
+  for (; last != damage.end() && last->from <= found.to; ++last)
+    found = {std::min(found.from, last->from), std::max(found.to, last->to)};
+  damage.insert(damage.erase(first, last), found);
+}
+
+void LogState::RemoveDamage(const OffsetRange& range) {
+  for (const Damage& known : std::exchange(damage, {})) {
+    AddDamage({known.from, std::min(known.to, range.from)});
+    AddDamage({std::max(known.from, range.to), known.to});
+  }
+}
+
+bool LogState::IsDamaged(const OffsetRange& range) const {
+  return std::ranges::any_of(damage,
+                             [&](const Damage& known) { return known.from <= range.from && range.to <= known.to; });
+}
+
+void LogState::LoseOpenTransactions() {
+  AddDamage({std::max(transactions.first_open_offset(), start_offset), end_offset});
+  transactions.ForgetOpen();
 }
 
 ptrdiff_t LogState::SegmentOf(int64_t offset) const {
@@ -97,7 +122,8 @@ void LogState::CheckInvariants() const {
   const absl::Status verified = Verify();
   SYNOD_CHECK(verified.ok()) << verified;
   for (size_t i = 1; i < segments.size(); ++i) SYNOD_CHECK_LT(segments[i - 1].base_offset, segments[i].base_offset);
-  for (size_t i = 1; i < damage.size(); ++i) SYNOD_CHECK_LT(damage[i - 1].from, damage[i].from);
+  for (size_t i = 1; i < damage.size(); ++i) SYNOD_CHECK_LT(damage[i - 1].to, damage[i].from);
+  if (!damage.empty()) SYNOD_CHECK_LE(damage.back().to, end_offset);
   index.CheckInvariants(segments.empty() ? 0 : segments.back().bytes);
   epochs.CheckInvariants();
   producers.CheckInvariants(end_offset);
@@ -113,8 +139,10 @@ std::string LogState::Encode() const {
   out.SignedVarint(end_offset);
   out.SignedVarint(cleaned_offset);
   out.U8(gaps ? 1 : 0);
-  out.Varint(damage.size());
-  for (const Damage& range : damage) {
+  std::vector<Damage> ranges = damage;
+  if (end_in_doubt) ranges.push_back({end_offset, end_offset + 1});
+  out.Varint(ranges.size());
+  for (const Damage& range : ranges) {
     out.SignedVarint(range.from);
     out.SignedVarint(range.to);
   }
@@ -160,7 +188,9 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
   state.gaps = in.U8() != 0;
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
     const int64_t from = in.SignedVarint();
-    state.damage.push_back({from, in.SignedVarint()});
+    const int64_t to = in.SignedVarint();
+    state.AddDamage({from, std::min(to, state.end_offset)});
+    state.end_in_doubt |= to > state.end_offset;
   }
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
     Segment segment;
@@ -181,7 +211,6 @@ absl::StatusOr<LogState> LogState::Decode(std::string_view bytes) {
     state.gap_end = in.SignedVarint();
     for (Segment& segment : state.segments) segment.first_open_offset = in.SignedVarint();
     state.transactions = TransactionTable::Decode(&in);
-    state.transactions_in_doubt = true;
   }
   SYNOD_RETURN_IF_ERROR(in.Finish("checkpoint"));
   if (!state.Verify().ok()) return absl::DataLossError("checkpoint: its offsets contradict each other");

@@ -34,11 +34,7 @@ struct Segment {
 };
 
 // Offsets [from, to) that had been synced and cannot be read any more.
-struct Damage {
-  int64_t from = 0;
-  int64_t to = 0;
-  bool operator==(const Damage&) const = default;
-};
+using Damage = OffsetRange;
 
 struct LogState {
   TopicId topic_id;
@@ -48,14 +44,12 @@ struct LogState {
   bool gaps = false;              // compaction removed whole batches, here or at a leader: offsets may be missing
   std::vector<Segment> segments;  // by base offset; the last one is written to
   SegmentIndex index;             // of the last one
-  std::vector<Damage> damage;     // by offset; forgotten when it is repaired, or about to be fetched again
+  std::vector<Damage> damage;     // as in PartitionLog
   EpochTable epochs;
   ProducerTable producers;
   TransactionTable transactions;
-  int64_t gap_end = 0;  // after the last offset that was missing among the appended batches
-  // The table of transactions may have been rebuilt without the damaged batches. Not kept: it is assumed for the damage
-  // in a checkpoint.
-  bool transactions_in_doubt = false;
+  int64_t gap_end = 0;        // after the last offset that was missing among the appended batches
+  bool end_in_doubt = false;  // as in PartitionLog
 
   // `batch`, with its offsets, now stands at the end of the last segment. The one way in which a log grows: in appends
   // and in recovery. `bytes` begin with the batch; only a marker needs them.
@@ -64,9 +58,15 @@ struct LogState {
   void RaiseCleanedOffset(int64_t offset);
   // Compaction may have replaced the last segment. A power failure can undo that until the directory is synced.
   bool last_is_compacted() const { return gaps && !segments.empty() && cleaned_offset > segments.back().base_offset; }
-  // Unless the damage there is known.
+  // As in PartitionLog.
+  int64_t CompactedOffset(const RewindState& stored) const;
   void AddDamage(Damage found);
-  void RemoveDamageBelow(int64_t offset);
+  void RemoveDamage(const OffsetRange& range);
+  // Whether all of `range` is listed as damage.
+  bool IsDamaged(const OffsetRange& range) const;
+  // Markers may be missing at the end of the log, so the outcome of the open transactions is unknown. They are
+  // forgotten, and their records become damage: a repair brings back their outcome too (B44).
+  void LoseOpenTransactions();
   // Index in `segments` of the one whose range holds `offset`: the last that begins at it or before; -1: none.
   ptrdiff_t SegmentOf(int64_t offset) const;
   // Offset behind the range of segments[i].

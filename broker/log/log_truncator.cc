@@ -34,23 +34,21 @@ bool HasAllBatchesOfLost(const ProducerTable& found, const ProducerTable& table)
   });
 }
 
-std::vector<Damage> DamageBefore(std::vector<Damage> damage, int64_t offset) {
-  while (!damage.empty() && damage.back().from >= offset) damage.pop_back();
-  if (!damage.empty()) damage.back().to = std::min(damage.back().to, offset);
-  return damage;
-}
-
 }  // namespace
 
 absl::Status LogTruncator::TruncateTo(int64_t offset) {
   offset = std::max(offset, segments_.state().start_offset);
   // Damage may begin below the start.
   const int64_t kept_end = offset > segments_.state().start_offset ? offset : 0;
-  std::vector<Damage> damage = segments_.ExchangeDamage(DamageBefore(segments_.state().damage, kept_end));
-  const bool repairs_damage = !damage.empty() && damage.back().to > offset;
-  absl::StatusOr<std::optional<LogState>> prepared = Prepare(offset, repairs_damage);
+  const std::vector<Damage> damage = segments_.state().damage;
+  const bool end_in_doubt = segments_.state().end_in_doubt;
+  segments_.RemoveDamage({kept_end, INT64_MAX});
+  segments_.SetEndInDoubt(false);
+  absl::StatusOr<std::optional<LogState>> prepared =
+      Prepare(offset, end_in_doubt || damage != segments_.state().damage);
   if (!prepared.ok()) {
-    for (const Damage& found : segments_.ExchangeDamage(std::move(damage))) segments_.AddDamage(found);
+    for (const Damage& known : damage) segments_.AddDamage(known);
+    segments_.SetEndInDoubt(end_in_doubt);
     return prepared.status();
   }
   std::optional<LogState> next = *std::move(prepared);
@@ -76,7 +74,8 @@ absl::StatusOr<std::optional<LogState>> LogTruncator::Prepare(int64_t offset, bo
   // The checkpoint must not cover data that is about to be removed. After a crash halfway, recovery finds some of that
   // data after the checkpoint, as if the truncation had not begun. If no segment remains, only the checkpoint has the
   // next offset.
-  const bool needed = repairs_damage || syncer_.checkpoint_offset() > next.end_offset || next.segments.empty();
+  const bool needed =
+      repairs_damage || next.end_in_doubt || syncer_.checkpoint_offset() > next.end_offset || next.segments.empty();
   syncer_.OnChanged();
   if (needed) SYNOD_RETURN_IF_ERROR(syncer_.WriteCheckpoint(next));
   return std::optional<LogState>(std::move(next));
@@ -105,10 +104,12 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   }
   while (kept.corrupt) {
     const int64_t from = std::max(kept.end_offset, next.start_offset);
-    if (from >= offset || (!next.damage.empty() && next.damage.front().from <= from)) break;
+    if (from >= offset) break;
     SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments_, last, file.get(), next.index, kept));
-    if (resumed.offset > from) return RefuseForDamage(segment, {from, resumed.offset});
-    entry = resumed.EntryIn(segment, kept.largest_timestamp);  // only deleted records are corrupt
+    const Damage removed{from, std::min(resumed.offset, offset)};
+    if (removed.from < removed.to && !next.IsDamaged(removed)) return RefuseForDamage(segment, {from, resumed.offset});
+    if (resumed.offset > offset) break;
+    entry = resumed.EntryIn(segment, kept.largest_timestamp);
     SYNOD_ASSIGN_OR_RETURN(kept, find(BatchScanner::Depth::kWhole));
   }
   next.end_offset = kept.end_offset;
@@ -128,6 +129,9 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
       SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last - 1));
     }
   }
+  // Damage that reaches `offset` goes too, although the records there should have stayed.
+  next.end_in_doubt = !next.damage.empty() && next.damage.back().to > next.end_offset;
+  next.RemoveDamage({next.end_offset, INT64_MAX});
   next.epochs.CutFrom(next.end_offset);
   next.producers.CutFrom(next.end_offset);
   SYNOD_RETURN_IF_ERROR(CutTransactions(directory_.file_system(), directory_.path(), &next));

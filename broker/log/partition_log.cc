@@ -1,5 +1,6 @@
 #include "broker/log/partition_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -116,6 +117,13 @@ absl::StatusOr<DeletedSegments> PartitionLog::Retain(int64_t high_watermark, int
   SYNOD_ASSIGN_OR_RETURN(DeletedSegments deleted, DeleteSegmentsBelow(expiry.offset));
   if (expires) deleted.cause = expiry.cause;
   return deleted;
+}
+
+std::optional<OffsetRange> PartitionLog::NextDamage(int64_t offset) const {
+  offset = std::max(offset, start_offset());
+  const auto found = std::ranges::upper_bound(damage(), offset, {}, &OffsetRange::to);
+  if (found == damage().end()) return std::nullopt;
+  return OffsetRange{std::max(found->from, offset), found->to};
 }
 
 absl::StatusOr<TopicId> StoredTopic(storage::FileSystem* file_system, const std::string& path) {

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "broker/log/rewind_state.h"
+#include "broker/log/segment_check.h"
 #include "broker/model/agreed_start.h"
 #include "broker/model/error_code.h"
 #include "broker/model/file_records.h"
@@ -97,14 +98,17 @@ struct ProducerStatus {
 struct OffsetRange {
   int64_t from = 0;
   int64_t to = 0;
+  bool operator==(const OffsetRange&) const = default;
 };
 
 struct UnreadableSegment {
   int64_t base_offset = 0;
   std::string path;
+  int64_t end_offset = 0;
 };
 
 class LogFiles;
+class RangeRepair;
 
 // Loop thread only, except where said. After an error of a write or sync the object is dead and must be closed (B23):
 // every absl::Status returned here is such an error unless a method says otherwise; each names the path.
@@ -137,7 +141,8 @@ class PartitionLog {
   // After a shortage some of the first batches may have been appended.
   virtual absl::Status AppendAsFollower(const OwnedBytes& batches, int64_t now_ms) = 0;
   // Everything from `offset` on goes (a batch that contains it too), durably, before this returns; what stays need
-  // not be synced. The log is no shorter than start_offset(). Damage from there on is forgotten.
+  // not be synced. The log is no shorter than start_offset(). Damage from there on is forgotten, and so is a doubt
+  // about the end.
   virtual absl::Status TruncateTo(int64_t offset) = 0;
   // All data goes; the log begins anew at `offset`.
   virtual absl::Status StartAnewAt(int64_t offset) = 0;
@@ -201,22 +206,6 @@ class PartitionLog {
   virtual int64_t start_offset() const = 0;
   virtual int64_t end_offset() const = 0;  // of the next record
   virtual int64_t size_bytes() const = 0;
-  // First offset of the first damage known in data that had been synced; -1: none. What stands behind it can be read.
-  virtual int64_t damaged_from() const = 0;
-  // The offset after the last damage, which is beyond end_offset() if the tail was lost; -1: none.
-  virtual int64_t damaged_end() const = 0;
-  // The first damage, if Repair can replace it. Otherwise it takes TruncateTo(damaged_from()) and a fetch.
-  virtual std::optional<OffsetRange> RepairableRange() const = 0;
-  // Writes the first of another replica's `batches` in its place, which the next sync makes durable. The range is then
-  // a later one, or an earlier one if more damage was found. FailedPrecondition: these batches can never repair it.
-  // InvalidArgument: they are corrupt. Neither is fatal, and nor is a read error.
-  virtual absl::Status Repair(std::string_view batches) = 0;
-  // From now on a read verifies the checksums of all present batches, also of those that were just written.
-  virtual void DistrustPageCache() = 0;
-  // A segment in which Read or TruncateTo met a read error. That is no damage: it is not stored, and every read asks
-  // the disk again.
-  virtual std::optional<UnreadableSegment> unreadable_segment() const = 0;
-  virtual void ForgetUnreadableSegment() = 0;
   // Where to go on when Read gives nothing at `offset`: after the damage there, or else at the next damage or segment.
   virtual int64_t SkipUnreadable(int64_t offset) const = 0;
   // Appends to `out` whole batches from the one that contains `offset` on, none that reaches `limit_offset` or beyond,
@@ -237,6 +226,29 @@ class PartitionLog {
   virtual absl::StatusOr<TimeMatch> FindTime(int64_t timestamp_ms, int64_t limit_offset) = 0;
   // The record with the largest timestamp.
   virtual absl::StatusOr<TimeMatch> FindLargestTime(int64_t limit_offset) = 0;
+
+  // ---- damage ----
+  // What is known to be corrupt or missing although it had been synced. The ranges are sorted, end within the log, and
+  // do not touch each other. What stands after them can be read.
+  virtual const std::vector<OffsetRange>& damage() const = 0;
+  // Recovery found that the log may have been longer than it is. This is stored with the next checkpoint.
+  virtual bool end_in_doubt() const = 0;
+  virtual void SetEndInDoubt(bool in_doubt) = 0;
+  // The first damaged offset, or else the end offset if that is in doubt; -1: neither.
+  int64_t damaged_from() const {
+    return !damage().empty() ? damage().front().from : end_in_doubt() ? end_offset() : -1;
+  }
+  // The part of the first damage that lies at or after `offset` and the start offset.
+  std::optional<OffsetRange> NextDamage(int64_t offset) const;
+  virtual RangeRepair& repair() = 0;
+  // From now on a read verifies the checksums of all present batches, also of those that were just written.
+  virtual void DistrustPageCache() = 0;
+  // A segment in which Read or TruncateTo met a read error. That is no damage: it is not stored, and every read asks
+  // the disk again.
+  virtual std::optional<UnreadableSegment> unreadable_segment() const = 0;
+  virtual void ForgetUnreadableSegment() = 0;
+  // Work for another thread that verifies the next batches on the device (B46). `place` must be within the log.
+  virtual absl::StatusOr<SegmentCheck> PlanCheck(const SegmentCheck::Place& place) = 0;
 
   // ---- transactions (T10) ----
   virtual bool has_held_transactions() const = 0;
@@ -288,11 +300,17 @@ class PartitionLog {
   absl::StatusOr<DeletedSegments> Retain(int64_t high_watermark, int64_t now_ms);
   // Work for a thread beside the loop that rewrites closed segments by cleanup.policy=compact; nullopt: nothing is
   // worth it now. Run `run` on any thread, then `finish` on the loop with its result. At most one at a time.
+  // A segment that a repair has drafted is completed and installed in the same way.
   struct Compaction {
     absl::AnyInvocable<absl::Status()> run;
     absl::AnyInvocable<absl::Status(absl::Status)> finish;
   };
   virtual std::optional<Compaction> BeginCompaction(int64_t high_watermark, int64_t now_ms) = 0;
+  // Below it, this log's own compaction has left each key once.
+  virtual int64_t cleaned_offset() const = 0;
+  // The next passes raise cleaned_offset() to `offset`, whatever the dirty ratio and the minimum lag, because another
+  // replica has gone as far (B44). Sync afterwards. False: damage or the cleanup policy prevents it.
+  virtual bool CompactTo(int64_t offset) = 0;
   // After `finish`: whether the result still waits to be installed, which a sync does. Sync and ask again until it does
   // not.
   virtual bool PollCompaction() = 0;

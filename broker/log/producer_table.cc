@@ -77,6 +77,15 @@ void ProducerTable::CutFrom(int64_t offset) {
   }
 }
 
+void ProducerTable::ForgetBatchesIn(const OffsetRange& range) {
+  std::erase_if(producers_, [&range](const auto& entry) {
+    const Producer& producer = entry.second;
+    return std::any_of(
+        producer.batches.begin(), producer.batches.begin() + producer.count,
+        [&range](const Batch& batch) { return range.from <= batch.base_offset && batch.base_offset < range.to; });
+  });
+}
+
 bool ProducerTable::AnyLost() const {
   return std::any_of(producers_.begin(), producers_.end(), [](const auto& entry) { return entry.second.lost(); });
 }

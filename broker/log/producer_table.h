@@ -62,6 +62,8 @@ class ProducerTable {
   void Expire(int64_t now_ms, int64_t silence_ms, const std::map<int64_t, OpenTransaction>& open);
   // Above kMaxProducers, forgets those whose last batch is oldest, down to nine tenths of it.
   void Trim(const std::map<int64_t, OpenTransaction>& open);
+  // Forgets the producers that have a remembered batch in `range`, so that a retry is stored again.
+  void ForgetBatchesIn(const OffsetRange& range);
   void Clear() { producers_.clear(); }
   const std::map<int64_t, Producer>& producers() const { return producers_; }
   // For a log that ends at `end_offset`.

@@ -8,166 +8,296 @@
 #include "broker/log/batch_scanner.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
+#include "coordinator/base/log.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::broker::log {
 namespace {
 
-absl::Status DoesNotFit() { return absl::FailedPreconditionError("the batches do not fit between the intact ones"); }
-
-// An index that was rebuilt from corrupt headers can be wrong about the batches that `bytes` has at `position`.
-bool IndexAgrees(const SegmentIndex& index, int64_t base_offset, uint64_t position, std::string_view bytes) {
-  return std::ranges::all_of(index.entries(), [&](const SegmentIndex::Entry& entry) {
-    if (entry.position < position || entry.position >= position + bytes.size()) return true;
-    const std::string_view rest = bytes.substr(entry.position - position);
-    return rest.size() >= kBatchHeaderBytes && BatchHeader::Decode(rest).base_offset == base_offset + entry.offset;
-  });
+// The damage that has `offset`, or else an empty range there.
+Damage DamageAround(const LogState& state, int64_t offset) {
+  const auto found = std::ranges::upper_bound(state.damage, offset, {}, &Damage::to);
+  return found != state.damage.end() && found->from <= offset ? *found : Damage{offset, offset};
 }
+
+OffsetRange VisibleRange(const LogState& state, size_t i) {
+  return {std::max(state.segments[i].base_offset, state.start_offset), state.EndOf(i)};
+}
+
+absl::Status SegmentHasChanged() { return absl::AbortedError("the segment changed during its repair"); }
 
 }  // namespace
 
-std::optional<OffsetRange> RangeRepair::Next(int64_t compacted_offset) const {
-  const LogState& state = segments_.state();
-  if (state.damage.empty() || segments_.empty()) return std::nullopt;
-  OffsetRange range{std::max(state.damage.front().from, state.start_offset), state.damage.front().to};
-  for (const Damage& damage : state.damage) {
-    if (damage.from <= range.to) range.to = std::max(range.to, damage.to);
-  }
-  range.to = std::min(range.to, state.end_offset);
-  // Of a lost tail, and of segments that were lost with the checkpoint, the log no longer knows the epochs.
-  const bool known = range.from < range.to && state.epochs.At(range.from) != kNoEpoch;
-  return known && range.from >= compacted_offset ? std::optional(range) : std::nullopt;
+int64_t RangeRepair::RequiredCleanedOffset(int64_t from) const {
+  // Without compaction, records that return do no harm unless their tombstones are gone.
+  const int64_t offset =
+      parts_.settings.compact ? state().CompactedOffset(parts_.rewind.value()) : parts_.purged.value();
+  return from < offset ? std::min(offset, state().end_offset) : 0;
 }
 
-absl::StatusOr<RangeRepair::Patch> RangeRepair::Admit(size_t i, const OffsetRange& range,
-                                                      std::string_view fetched) const {
-  const LogState& state = segments_.state();
-  Patch patch;
-  absl::Status stopped = absl::InvalidArgumentError("the first batch is corrupt");
-  for (std::string_view rest = fetched; rest.size() >= kBatchHeaderBytes; rest = fetched.substr(patch.bytes.size())) {
-    const BatchHeader batch = BatchHeader::Decode(rest);
-    if (!batch.Fault().empty() || batch.size_bytes() > rest.size() ||
-        !ChecksumMatches(rest.substr(0, batch.size_bytes()))) {
-      break;
-    }
-    stopped = absl::FailedPreconditionError("the other replica has other records there");
-    const bool continues = patch.batches.empty() ? batch.base_offset <= range.from && range.from < batch.next_offset()
-                                                 : batch.base_offset == patch.to();
-    if (!continues || batch.base_offset >= range.to || !segments_.IsPlausible(i, batch)) break;
-    stopped = absl::FailedPreconditionError("the state of the transactions must be restored too");
-    if (state.transactions_in_doubt && TransactionTable::Concerns(batch)) break;
-    patch.batches.push_back(batch);
-    patch.bytes = fetched.substr(0, patch.bytes.size() + batch.size_bytes());
-  }
-  if (patch.batches.empty()) return stopped;
-  return patch;
+bool RangeRepair::NeedsEarlierRecords(const OffsetRange& range, int64_t their_purged_offset) const {
+  if (their_purged_offset <= range.from) return false;
+  return state().transactions.used() || state().cleaned_offset < std::min(range.to, their_purged_offset);
 }
+
+int64_t RangeRepair::PurgedOffsetAfter(const Patch& patch, int64_t theirs) const {
+  const int64_t own = parts_.purged.value();
+  if (theirs <= patch.range.from) return own;
+  // A follower that is copying this log notices a removed marker only by a new value.
+  const bool may_remove_markers = state().transactions.used() && own < state().cleaned_offset;
+  return std::max(own + (may_remove_markers ? 1 : 0), std::min(theirs, patch.range.to));
+}
+
+void RangeRepair::OnChanged() {
+  parts_.syncer.OnChanged();
+  parts_.syncer.RequireCheckpoint();
+}
+
+void RangeRepair::AddDamage(const Damage& damage) {
+  SLOG_ERROR("{}: offsets {} to {} are corrupt or missing", parts_.directory.path(), damage.from, damage.to - 1);
+  parts_.segments.AddDamage(damage);
+  OnChanged();
+}
+
+absl::Status RangeRepair::OnFileMissing(int64_t offset) {
+  const size_t i = parts_.segments.Locate(offset);
+  const Segment& segment = parts_.segments[i];
+  const std::string path = parts_.directory.PathOf(segment.LogName());
+  if (!absl::IsNotFound(parts_.directory.file_system()->Open(path, storage::OpenMode::kRead).status()))
+    return absl::OkStatus();
+  SYNOD_RETURN_IF_ERROR(WriteFile(parts_.directory.file_system(), path, ""));
+  parts_.directory.files()->Drop(segment.file_id);
+  parts_.directory.MarkNamesUnsynced();
+  if (i + 1 == parts_.segments.size()) parts_.segments.SealActive();
+  if (const Damage all = VisibleRange(state(), i); all.from < all.to) AddDamage(all);
+  return absl::OkStatus();
+}
+
+// ---- finding the damaged bytes ----
 
 absl::StatusOr<IntactPrefix> RangeRepair::FindPlace(size_t i, const SegmentIndex& index, int64_t offset) {
-  const Segment& segment = segments_[i];
-  const absl::StatusOr<std::shared_ptr<storage::File>> file = segments_.Open(i);
-  if (!file.ok()) return segments_.OnReadFailed(i, file.status());
+  SegmentList& segments = parts_.segments;
+  const Segment& segment = segments[i];
+  if (offset <= segment.base_offset || (segments.IsUnreadable(i) && offset <= state().start_offset))
+    return IntactPrefix{.batches_end = segment.base_offset};
+  const absl::StatusOr<std::shared_ptr<storage::File>> file = segments.Open(i);
+  if (!file.ok()) return segments.OnReadFailed(i, file.status());
   // The batch before it confirms the position, because the index alone may be wrong.
-  const SegmentIndex::Entry entry =
-      offset > segment.base_offset ? index.ForOffset(offset - 1 - segment.base_offset) : SegmentIndex::Entry();
-  return FindIntactPrefix(&segments_, i, entry,
-                          {file->get(), entry.position, segment.bytes, BatchScanner::Depth::kWhole}, offset);
-}
-
-absl::Status RangeRepair::Write(const OffsetRange& range, std::string_view fetched) {
-  const size_t i = segments_.Locate(range.from);
-  const Segment& segment = segments_[i];
-  const bool active = i + 1 == segments_.size();
-  SYNOD_ASSIGN_OR_RETURN(const Patch patch, Admit(i, range, fetched));
-  SYNOD_RETURN_IF_ERROR(directory_.CheckDescriptors());
-  SYNOD_RETURN_IF_ERROR(segments_.LoadActiveIndex());
-  // The log's start has passed the first batches of the lost segment.
-  if (i == 0 && !active && segment.bytes == 0 && patch.from() > segment.base_offset) return AddSegment(i, patch);
-  absl::StatusOr<SegmentIndex> index = segments_.IndexOf(i);
-  if (!index.ok()) return segments_.OnReadFailed(i, index.status());
-  SYNOD_ASSIGN_OR_RETURN(const IntactPrefix place, FindPlace(i, *index, patch.from()));
-  if (place.batches_end != patch.from()) {
-    const LogState& state = segments_.state();
-    if (state.gaps || place.batches_end < state.start_offset || place.batches_end > patch.from()) return DoesNotFit();
-    // An earlier batch is corrupt too, and comes first.
-    segments_.AddDamage({place.batches_end, range.from});
-    syncer_.OnChanged();
-    return absl::OkStatus();
+  for (SegmentIndex::Entry entry = index.ForOffset(offset - 1 - segment.base_offset);;) {
+    const BatchScanner scanner(file->get(), entry.position, segment.bytes, BatchScanner::Depth::kWhole);
+    SYNOD_ASSIGN_OR_RETURN(const IntactPrefix prefix, FindIntactPrefix(&segments, i, entry, scanner, offset));
+    if (!prefix.corrupt || prefix.batches_end >= offset) return prefix;
+    SYNOD_ASSIGN_OR_RETURN(const BatchBoundary resumed, SkipCorruption(&segments, i, file->get(), index, prefix));
+    const Damage found{std::max(prefix.batches_end, state().start_offset), resumed.offset};
+    if (found.from < found.to && !state().IsDamaged(found)) {
+      AddDamage(found);
+      return absl::AbortedError("more records are corrupt");
+    }
+    if (resumed.offset > offset) return prefix;
+    entry = resumed.EntryIn(segment, prefix.largest_timestamp);
   }
-  const uint64_t end = place.bytes + patch.bytes.size();
-  if (end < segment.bytes && patch.to() == segments_.EndOf(i)) return DoesNotFit();
-  if (end <= segment.bytes) return Overwrite(i, *std::move(index), place, patch);
-  // The file was cut short, or the next one is missing. No intact batch may follow in it.
-  if (active || range.to < segments_.EndOf(i)) return DoesNotFit();
-  const bool full = static_cast<int64_t>(end) > std::min<int64_t>(settings_.segment_bytes, INT32_MAX) ||
-                    patch.to() - segment.base_offset > INT32_MAX;
-  if (full && place.bytes == segment.bytes && segment.bytes > 0) return AddSegment(i, patch);
-  return Overwrite(i, *std::move(index), place, patch);
 }
 
-void RangeRepair::Describe(const Patch& patch, const IntactPrefix& place, Segment* segment, SegmentIndex* index) const {
-  index->CutAt(static_cast<uint32_t>(place.bytes));
-  uint64_t position = place.bytes;
-  int64_t largest = place.largest_timestamp;
+absl::StatusOr<BatchBoundary> RangeRepair::FindRest(size_t i, const SegmentIndex& index, int64_t offset) {
+  offset = std::max(offset, DamageAround(state(), offset - 1).to);
+  if (offset >= parts_.segments.EndOf(i)) return BatchBoundary{parts_.segments[i].bytes, parts_.segments.EndOf(i)};
+  SYNOD_ASSIGN_OR_RETURN(const IntactPrefix before, FindPlace(i, index, offset));
+  return BatchBoundary{before.bytes, offset};
+}
+
+// ---- writing ----
+
+absl::StatusOr<int64_t> RangeRepair::Write(const RangeCopy& copy, int64_t goal) {
+  const int64_t from = copy.range.from;
+  if (parts_.segments.empty() || from < state().start_offset || from >= state().end_offset) return SegmentHasChanged();
+  if (draft() > SegmentDraft::State::kOpen) return absl::UnavailableError("a repaired segment is being installed");
+  // A replica that only copied a compacted log cannot be made to compact it under another cleanup policy.
+  const int64_t cleaned = std::max(copy.cleaned_offset, parts_.settings.compact ? 0 : copy.purged_offset);
+  if (cleaned < RequiredCleanedOffset(from))
+    return absl::UnavailableError("the other replica has not compacted as far");
+  const size_t i = parts_.segments.Locate(from);
+  if (draft() == SegmentDraft::State::kOpen && (parts_.draft.end_offset() != from || parts_.draft.FindSegment() != i)) {
+    DropDraft();
+    return SegmentHasChanged();
+  }
+  return WritePatch(i, copy, goal);
+}
+
+absl::StatusOr<int64_t> RangeRepair::WritePatch(size_t i, const RangeCopy& copy, int64_t goal) {
+  SegmentList& segments = parts_.segments;
+  SYNOD_ASSIGN_OR_RETURN(const Patch patch, AdmitCopy(state(), i, parts_.purged.value(), copy));
+  SYNOD_RETURN_IF_ERROR(parts_.directory.CheckDescriptors());
+  SYNOD_RETURN_IF_ERROR(segments.LoadActiveIndex());
+  SYNOD_RETURN_IF_ERROR(Learn(patch, copy.compacted_offset));
+  const int64_t purged = PurgedOffsetAfter(patch, copy.purged_offset);
+  if (draft() == SegmentDraft::State::kNone) {
+    const bool replaces_file =
+        segments.IsUnreadable(i) && copy.range.from == VisibleRange(state(), i).from && goal >= segments.EndOf(i);
+    absl::StatusOr<SegmentIndex> index = replaces_file ? SegmentIndex() : segments.IndexOf(i);
+    if (!index.ok()) return segments.OnReadFailed(i, index.status());
+    const int64_t from = std::min(patch.range.from, DamageAround(state(), copy.range.from).from);
+    SYNOD_ASSIGN_OR_RETURN(const IntactPrefix place, FindPlace(i, *index, from));
+    SegmentSplice splice(segments[i], *std::move(index), place, parts_.settings.index_interval_bytes);
+    if (state().IsDamaged({copy.range.from, patch.range.to}) && !segments.IsUnreadable(i)) {
+      SYNOD_ASSIGN_OR_RETURN(const bool written, WriteInPlace(i, splice, place, patch));
+      if (written && purged > parts_.purged.value()) SYNOD_RETURN_IF_ERROR(parts_.purged.Store(purged));
+      if (written) return patch.range.to;
+    }
+    SYNOD_RETURN_IF_ERROR(parts_.draft.Open(std::move(splice), patch.range.from));
+  }
+  const bool full = IsFull(parts_.draft.splice(), patch);
+  SYNOD_RETURN_IF_ERROR(parts_.draft.Add(patch, purged));
+  if (full || patch.range.to >= std::min(goal, segments.EndOf(i))) SYNOD_RETURN_IF_ERROR(CompleteDraft());
+  return patch.range.to;
+}
+
+// All of it is true whether or not the batches then reach the disk.
+absl::Status RangeRepair::Learn(const Patch& patch, int64_t their_compacted_offset) {
+  SegmentList& segments = parts_.segments;
+  if (!state().transactions.used() && std::ranges::any_of(patch.batches, TransactionTable::Concerns))
+    SYNOD_RETURN_IF_ERROR(parts_.directory.files()->PreventDowngrade(parts_.directory.path()));
+  parts_.syncer.OnChanged();
+  std::string_view rest = patch.bytes;
   for (const BatchHeader& batch : patch.batches) {
-    index->Add(BatchBoundary{position, batch.base_offset}.EntryIn(*segment, largest), settings_.index_interval_bytes);
-    position += batch.size_bytes();
-    largest = std::max(largest, batch.max_timestamp);
-    if (batch.max_timestamp <= segment->largest_timestamp) continue;
-    segment->largest_timestamp = batch.max_timestamp;
-    segment->largest_timestamp_offset = batch.base_offset;
+    if (!segments.LearnEpoch(LeaderEpoch(batch.leader_epoch), std::max(batch.base_offset, state().start_offset)))
+      return absl::FailedPreconditionError("the other replica has other leader epochs there");
+    if (batch.control()) segments.transactions().LearnMarker(batch, rest, segments.active().created_ms);
+    rest.remove_prefix(batch.size_bytes());
   }
-  segment->bytes = std::max(segment->bytes, position);
-  segment->untimed_write_ms = Segment::kUnknown;
+  // It is a filler, unless compaction has removed all that the producers had written there.
+  const bool has_records = std::ranges::any_of(
+      patch.batches, [](const BatchHeader& batch) { return !batch.control() && batch.record_count > 0; });
+  if (!has_records && patch.range.from >= their_compacted_offset) segments.producers().ForgetBatchesIn(patch.range);
+  for (const AbortedTransaction& aborted : patch.aborted) segments.transactions().LearnAbort(aborted);
+  RewindState rewind = parts_.rewind.value();
+  if (their_compacted_offset <= std::max(patch.range.from, rewind.compacted_offset)) return absl::OkStatus();
+  rewind.compacted_offset = their_compacted_offset;
+  return parts_.rewind.Store(rewind);
+}
+
+bool RangeRepair::IsFull(const SegmentSplice& splice, const Patch& patch) const {
+  const auto bytes = static_cast<int64_t>(splice.position() + patch.bytes.size());
+  const int64_t most = std::max(parts_.settings.segment_bytes, static_cast<int64_t>(splice.old().bytes));
+  return bytes > std::min<int64_t>(most, INT32_MAX) || patch.range.to - splice.old().base_offset > INT32_MAX;
+}
+
+absl::Status RangeRepair::CompleteDraft() {
+  const std::optional<size_t> i = parts_.draft.FindSegment();
+  if (!i.has_value()) return SegmentHasChanged();
+  const SegmentSplice& splice = parts_.draft.splice();
+  SYNOD_ASSIGN_OR_RETURN(const BatchBoundary rest, FindRest(*i, splice.old_index(), parts_.draft.end_offset()));
+  if (rest.position < splice.kept_bytes()) return absl::FailedPreconditionError("the segment's index is wrong");
+  // Recovery removes an empty last segment. The next append closes this one.
+  if (*i + 1 == parts_.segments.size() && splice.position() == 0 && rest.position == splice.old().bytes)
+    return absl::UnavailableError("the log would end without a batch");
+  parts_.draft.Complete(rest.position, rest.offset);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> RangeRepair::WriteInPlace(size_t i, SegmentSplice splice, const IntactPrefix& place,
+                                               const Patch& patch) {
+  const Segment& segment = splice.old();
+  SYNOD_ASSIGN_OR_RETURN(const BatchBoundary rest, FindRest(i, splice.old_index(), patch.range.to));
+  if (place.bytes == segment.bytes && i + 1 < parts_.segments.size()) {
+    // The file was cut short, or the next one is missing.
+    const bool at_base = !patch.batches.empty() && patch.batches.front().base_offset == segment.base_offset;
+    const bool continues = place.batches_end == patch.range.from && !IsFull(splice, patch);
+    const bool grows = patch.batches.empty() || at_base || continues;
+    SYNOD_RETURN_IF_ERROR(grows ? Overwrite(i, std::move(splice), patch) : AddSegment(i, patch));
+    return true;
+  }
+  // Without gaps the two logs have the same bytes, so a part of the damage can be overwritten too.
+  const uint64_t end = place.bytes + patch.bytes.size();
+  const bool begins_damage = place.batches_end == patch.range.from ||
+                             (state().gaps && DamageAround(state(), patch.range.to - 1).from >= patch.range.from);
+  const bool fits =
+      patch.range.to == rest.offset ? end == rest.position : end < rest.position && !state().gaps && patch.IsDense();
+  if (!begins_damage || !fits) return false;
+  SYNOD_RETURN_IF_ERROR(Overwrite(i, std::move(splice), patch));
+  return true;
 }
 
 // A missing index is rebuilt when it is needed.
-absl::Status RangeRepair::WriteIndex(const Segment& segment, const SegmentIndex& index) {
-  const absl::Status status =
-      WriteFile(directory_.file_system(), directory_.PathOf(segment.IndexName()), index.Encode(segment.bytes));
+absl::Status RangeRepair::WriteIndex(const SegmentSplice& splice) {
+  const Segment& segment = splice.segment();
+  const absl::Status status = WriteFile(parts_.directory.file_system(), parts_.directory.PathOf(segment.IndexName()),
+                                        splice.index().Encode(segment.bytes));
   return IsShortage(status) ? absl::OkStatus() : status;
 }
 
-absl::Status RangeRepair::Overwrite(size_t i, SegmentIndex index, const IntactPrefix& place, const Patch& patch) {
-  Segment segment = segments_[i];
-  const bool grows = place.bytes + patch.bytes.size() > segment.bytes;
-  if (grows) SYNOD_RETURN_IF_ERROR(directory_.files()->space()->Admit(patch.bytes.size()));
-  SYNOD_ASSIGN_OR_RETURN(const std::shared_ptr<storage::File> file, segments_.Open(i));
-  SYNOD_RETURN_IF_ERROR(file->WriteAt(place.bytes, patch.bytes));
-  directory_.AddUnsyncedFile(directory_.PathOf(segment.LogName()));
-  if (grows || !IndexAgrees(index, segment.base_offset, place.bytes, patch.bytes)) {
-    Describe(patch, place, &segment, &index);
-    if (i + 1 < segments_.size()) SYNOD_RETURN_IF_ERROR(WriteIndex(segment, index));
+absl::Status RangeRepair::Overwrite(size_t i, SegmentSplice splice, const Patch& patch) {
+  const uint64_t end = splice.position() + patch.bytes.size();
+  if (end > splice.old().bytes) SYNOD_RETURN_IF_ERROR(parts_.directory.files()->space()->Admit(patch.bytes.size()));
+  if (!patch.bytes.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(const std::shared_ptr<storage::File> file, parts_.segments.Open(i));
+    SYNOD_RETURN_IF_ERROR(file->WriteAt(splice.position(), patch.bytes));
+    parts_.directory.AddUnsyncedFile(parts_.directory.PathOf(splice.old().LogName()));
   }
-  segments_.OnRepaired(segment, std::move(index), patch.to());
-  syncer_.OnChanged();
-  syncer_.RequireCheckpoint();
+  splice.Add(patch);
+  splice.Resume(std::min(end, splice.old().bytes), patch.range.to);
+  if (i + 1 < parts_.segments.size()) SYNOD_RETURN_IF_ERROR(WriteIndex(splice));
+  parts_.segments.OnRepaired(splice.segment(), splice.index(), patch.range, !patch.IsDense());
+  OnChanged();
   return absl::OkStatus();
 }
 
 absl::Status RangeRepair::AddSegment(size_t i, const Patch& patch) {
-  const Segment before = segments_[i];
+  SegmentList& segments = parts_.segments;
+  const Segment before = segments[i];
   // The next segment's time is later than the lost one's, so nothing expires sooner.
-  Segment segment{.base_offset = patch.from(),
-                  .created_ms = before.bytes == 0 ? before.created_ms : segments_[i + 1].created_ms,
-                  .file_id = directory_.files()->NewId(),
+  Segment segment{.base_offset = patch.batches.front().base_offset,
+                  .created_ms = before.bytes == 0 ? before.created_ms : segments[i + 1].created_ms,
+                  .file_id = parts_.directory.files()->NewId(),
                   .first_open_offset = before.first_open_offset};
-  if (segments_.state().transactions.used())
-    segment.first_open_offset = std::min(before.first_open_offset, before.base_offset);
-  SegmentIndex index;
-  Describe(patch, {}, &segment, &index);
-  SYNOD_RETURN_IF_ERROR(directory_.files()->space()->Admit(patch.bytes.size()));
+  if (state().transactions.used()) segment.first_open_offset = std::min(before.first_open_offset, before.base_offset);
+  SegmentSplice splice(segment, {}, {}, parts_.settings.index_interval_bytes);
+  splice.Add(patch);
+  SYNOD_RETURN_IF_ERROR(parts_.directory.files()->space()->Admit(patch.bytes.size()));
   // Recovery removes the file until a checkpoint lists it.
-  const std::string path = directory_.PathOf(segment.LogName());
-  SYNOD_RETURN_IF_ERROR(WriteFile(directory_.file_system(), path, patch.bytes));
-  SYNOD_RETURN_IF_ERROR(WriteIndex(segment, index));
-  directory_.AddUnsyncedFile(path);
-  directory_.MarkNamesUnsynced();
-  segments_.OnRepaired(segment, std::move(index), patch.to());
-  if (before.bytes == 0) segments_.DeleteFirst(1);
-  syncer_.OnChanged();
-  syncer_.RequireCheckpoint();
+  const std::string path = parts_.directory.PathOf(segment.LogName());
+  SYNOD_RETURN_IF_ERROR(WriteFile(parts_.directory.file_system(), path, patch.bytes));
+  SYNOD_RETURN_IF_ERROR(WriteIndex(splice));
+  parts_.directory.AddUnsyncedFile(path);
+  parts_.directory.MarkNamesUnsynced();
+  if (i == 0 && before.bytes == 0 && segment.base_offset <= state().start_offset) segments.DeleteFirst(1);
+  segments.OnRepaired(splice.segment(), splice.index(), patch.range, !patch.IsDense());
+  OnChanged();
   return absl::OkStatus();
+}
+
+// ---- giving records up ----
+
+absl::StatusOr<GapFiller> RangeRepair::PlanFiller(const OffsetRange& gap) {
+  SegmentList& segments = parts_.segments;
+  if (!state().IsDamaged(gap)) return SegmentHasChanged();
+  const Segment& at = segments[segments.Locate(gap.from)];
+  GapFiller filler{.file_system = parts_.directory.files()->file_system(),
+                   .gap = gap,
+                   .timestamp = FillerTimestamp(at),
+                   .epochs = state().epochs,
+                   .transactions = state().transactions};
+  if (!state().transactions.used()) return filler;
+  // Whatever is open at the gap has a batch from here on.
+  int64_t offset = std::max(std::min(at.first_open_offset, at.base_offset), state().start_offset);
+  while (offset < state().end_offset) {
+    const Damage damage = DamageAround(state(), offset);
+    if (damage.to > offset) {
+      offset = damage.to;
+      continue;
+    }
+    const size_t i = segments.Locate(offset);
+    const auto next = std::ranges::upper_bound(state().damage, offset, {}, &Damage::from);
+    const int64_t end = next == state().damage.end() ? segments.EndOf(i) : std::min(segments.EndOf(i), next->from);
+    uint64_t position = 0;
+    if (offset > segments[i].base_offset) {
+      SYNOD_ASSIGN_OR_RETURN(const SegmentIndex index, segments.IndexOf(i));
+      SYNOD_ASSIGN_OR_RETURN(const IntactPrefix place, FindPlace(i, index, offset));
+      position = place.bytes;
+    }
+    filler.extents.push_back({parts_.directory.PathOf(segments[i].LogName()), position, segments[i].bytes, end});
+    offset = end;
+  }
+  return filler;
 }
 
 }  // namespace synod::broker::log

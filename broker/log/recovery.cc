@@ -14,6 +14,7 @@
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "broker/log/tail_check.h"
+#include "broker/log/tail_damage.h"
 #include "broker/log/transaction_replay.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/log.h"
@@ -40,7 +41,7 @@ class Recovery {
     SYNOD_ASSIGN_OR_RETURN(names_, file_system_->List(path_));
     SYNOD_ASSIGN_OR_RETURN(confirmed_end_, ConfirmedEnd(file_system_, path_, names_, out_.checkpoint_offset));
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
-    const std::vector<Damage> known_damage = out_.state.damage;
+    const std::pair known_damage(out_.state.damage, out_.state.end_in_doubt);
     SYNOD_RETURN_IF_ERROR(SortNames());
     SYNOD_ASSIGN_OR_RETURN(out_.start_mark, LoadStartMark(file_system_, path_, names_));
     AbortedIndex* const aborted = out_.state.transactions.mutable_aborted();
@@ -62,7 +63,8 @@ class Recovery {
     if (!indexed) SYNOD_RETURN_IF_ERROR(RebuildAbortedIndex(file_system_, path_, &out_.state));
     SYNOD_RETURN_IF_ERROR(DropRest());
     const bool new_gap = out_.state.gap_end > std::max<int64_t>(out_.checkpoint_offset - 1, 0);
-    if (out_.state.damage != known_damage || !indexed || new_gap) SYNOD_RETURN_IF_ERROR(KeepDamage());
+    const bool new_damage = std::pair(out_.state.damage, out_.state.end_in_doubt) != known_damage;
+    if (new_damage || !indexed || new_gap) SYNOD_RETURN_IF_ERROR(KeepDamage());
     return std::move(out_);
   }
 
@@ -122,6 +124,7 @@ class Recovery {
     SegmentIndex index;
     int64_t end = 0;
     SYNOD_RETURN_IF_ERROR(Describe(file.get(), bytes, settings_.index_interval_bytes, &merged, &index, &end));
+    merged.bytes = bytes;  // a repaired segment may have other corruption
     *first = merged;
     if (behind == segments.end()) out_.state.index = std::move(index);
     segments.erase(first + 1, behind);
@@ -168,6 +171,7 @@ class Recovery {
   }
 
   void AddDamage(int64_t from, int64_t to) {
+    if (from >= to) return;
     SLOG_ERROR("{}: offsets {} to {} are corrupt although they had been synced", path_, from, to - 1);
     out_.state.AddDamage({from, to});
   }
@@ -246,11 +250,9 @@ class Recovery {
     return absl::OkStatus();
   }
 
-  // From where the checkpoint ends on every batch is read: the log ends before the first that is not sound, or does not
-  // continue it.
+  // Every batch after the end of the checkpoint is read.
   absl::Status TakeTail() {
     LogState& state = out_.state;
-    const int64_t promised = state.end_offset;  // all below had been synced
     if (out_.checkpoint_offset < 0) {
       state.start_offset = state.end_offset = bases_.empty() ? 0 : bases_[0];
       out_.start_is_guessed = true;
@@ -274,7 +276,6 @@ class Recovery {
     }
     if (!state.segments.empty()) state.start_offset = std::max(state.start_offset, state.segments.front().base_offset);
     state.end_offset = std::max(state.end_offset, state.start_offset);
-    if (state.end_offset < promised) AddDamage(state.end_offset, promised);
     out_.synced_offset = std::clamp(out_.synced_offset, state.start_offset, state.end_offset);
     return absl::OkStatus();
   }
@@ -290,67 +291,56 @@ class Recovery {
   // The segment that was written to when the checkpoint was made.
   absl::Status ResumeTail(const Segment& tail) {
     LogState& state = out_.state;
-    if (next_ == bases_.size() || bases_[next_] != tail.base_offset) {
-      state.index.Clear();
-      return CutTo(tail.base_offset);
+    if (next_ < bases_.size() && bases_[next_] == tail.base_offset) {
+      ++next_;
+    } else {
+      SYNOD_RETURN_IF_ERROR(WriteFile(file_system_, PathOf(tail.LogName()), ""));
     }
-    ++next_;
     state.segments.push_back(tail);
     SYNOD_ASSIGN_OR_RETURN(std::shared_ptr<storage::File> file, OpenSegment(&state.segments.back()));
     SYNOD_ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
     if (bytes >= tail.bytes) return ReadOn(file);
-    // No checksum covers a base offset, and the log will end where the last batch does.
-    BatchScanner scanner(file.get(), 0, bytes, BatchScanner::Depth::kHeaders);
-    int64_t end = tail.base_offset;
-    uint64_t good = 0;
-    while (scanner.Next() && scanner.header().base_offset >= end &&
-           scanner.header().next_offset() <= state.end_offset) {
-      end = scanner.header().next_offset();
-      good = scanner.next_position();
-    }
-    if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
-    SYNOD_RETURN_IF_ERROR(
-        Describe(file.get(), good, settings_.index_interval_bytes, &state.segments.back(), &state.index, &end));
-    SYNOD_RETURN_IF_ERROR(file->Truncate(state.segments.back().bytes));
-    return CutTo(end);
+    SYNOD_ASSIGN_OR_RETURN(const int64_t lost_from, ReplaceLostTail(file.get(), bytes, &state));
+    AddDamage(std::max(lost_from, state.start_offset), state.end_offset);
+    return absl::OkStatus();
   }
 
-  // Some of what the checkpoint promises is gone, which KeepDamage writes into the next one.
-  absl::Status CutTo(int64_t end) {
-    LogState& state = out_.state;
-    state.end_offset = end;
-    state.cleaned_offset = std::min(state.cleaned_offset, end);
-    state.epochs.CutFrom(end);
-    state.producers.CutFrom(end);
-    cut_ = true;
-    return CutTransactions(file_system_, path_, &state);
-  }
-
-  // Adds the sound batches behind what is known of the last segment, and cuts off the rest.
+  // Adds the batches after what is known of the last segment. It lists corrupt ones, and cuts off a torn tail.
   absl::Status ReadOn(const std::shared_ptr<storage::File>& file) {
     LogState& state = out_.state;
     SYNOD_ASSIGN_OR_RETURN(const uint64_t bytes, file->Size());
-    const uint64_t from = state.segments.back().bytes;
     // The process may have ended because a sync failed (D12): then the page cache shows clean what the disk never got,
     // and no later sync would write it.
     file->DropCache();
-    BatchScanner scanner(file.get(), from, bytes, BatchScanner::Depth::kWhole);
-    uint64_t good = from;
-    const int64_t next_segment = next_ < bases_.size() ? bases_[next_] : -1;
-    while (scanner.Next() && Continues(scanner.header())) {
-      SYNOD_ASSIGN_OR_RETURN(const bool confirmed,
-                             IsConfirmed(state, scanner, {file.get(), bytes, next_segment, confirmed_end_}));
-      if (!confirmed) break;
-      state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes, scanner.batch());
-      good = scanner.next_position();
+    const TailEvidence evidence{file.get(), bytes, next_ < bases_.size() ? bases_[next_] : -1, confirmed_end_};
+    const uint64_t& good = state.segments.back().bytes;
+    while (true) {
+      SYNOD_RETURN_IF_ERROR(AddSoundBatches(evidence));
+      if (good == bytes) return absl::OkStatus();
+      SYNOD_ASSIGN_OR_RETURN(const TailFault fault, ExamineTail(state, settings_.compact, evidence));
+      state.end_in_doubt |= fault.corrupt && !fault.batch.has_value();
+      if (!fault.batch.has_value()) break;
+      if (fault.may_be_marker) state.LoseOpenTransactions();
+      if (fault.hides_producer) state.producers.Clear();
+      AddDamage(std::max(state.end_offset, state.start_offset), fault.batch->next_offset());
+      state.Add(*fault.batch, now_ms_, settings_.index_interval_bytes);
     }
-    if (!scanner.status().ok() && !absl::IsDataLoss(scanner.status())) return scanner.status();
-    if (good == bytes) return absl::OkStatus();
     SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes had not been synced, or are corrupt",
               path_, state.end_offset, bytes - good);
     cut_ = true;
     SYNOD_RETURN_IF_ERROR(file->Truncate(good));
     return AsFatal(file->Sync());
+  }
+
+  absl::Status AddSoundBatches(const TailEvidence& evidence) {
+    LogState& state = out_.state;
+    BatchScanner scanner(evidence.file, state.segments.back().bytes, evidence.file_bytes, BatchScanner::Depth::kWhole);
+    while (scanner.Next() && Continues(scanner.header())) {
+      SYNOD_ASSIGN_OR_RETURN(const bool confirmed, IsConfirmed(state, scanner, evidence));
+      if (!confirmed) break;
+      state.Add(scanner.header(), now_ms_, settings_.index_interval_bytes, scanner.batch());
+    }
+    return absl::IsDataLoss(scanner.status()) ? absl::OkStatus() : scanner.status();
   }
 
   bool Continues(const BatchHeader& batch) const {
@@ -385,8 +375,6 @@ class Recovery {
       if (!state.segments.empty()) SYNOD_RETURN_IF_ERROR(ReopenLast());
       empty_bases.push_back(empty.base_offset);
     }
-    // Every file is gone, so the replica must fetch from its start.
-    if (state.segments.empty() && !state.damage.empty()) SYNOD_RETURN_IF_ERROR(CutTo(state.start_offset));
     if (state.segments.empty()) SYNOD_RETURN_IF_ERROR(KeepEnd());
     for (const int64_t base : empty_bases) SYNOD_RETURN_IF_ERROR(RemoveSegment(base));
     SYNOD_RETURN_IF_ERROR(RemoveBelow(INT64_MAX));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/log/invariant.h"
+#include "broker/log/placeholder.h"
 #include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/segment_records.h"
@@ -182,7 +183,7 @@ void SegmentList::ClearPositions() {
 // ---- checking batches that were read ----
 
 bool SegmentList::IsPlausible(size_t i, const BatchHeader& batch) const {
-  return batch.Fault().empty() && batch.base_offset >= state_.segments[i].base_offset &&
+  return batch.Fault().empty() && !IsPlaceholder(batch) && batch.base_offset >= state_.segments[i].base_offset &&
          batch.next_offset() <= EndOf(i) && LeaderEpoch(batch.leader_epoch) == state_.epochs.At(batch.last_offset());
 }
 
@@ -200,9 +201,9 @@ absl::Status SegmentList::OnReadFailed(size_t i, const absl::Status& status) {
 
 std::optional<UnreadableSegment> SegmentList::unreadable_segment() const {
   if (unreadable_file_id_ == 0) return std::nullopt;
-  for (const Segment& segment : state_.segments) {
-    if (segment.file_id == unreadable_file_id_)
-      return UnreadableSegment{segment.base_offset, directory_->PathOf(segment.LogName())};
+  for (size_t i = 0; i < size(); ++i) {
+    const Segment& segment = state_.segments[i];
+    if (IsUnreadable(i)) return UnreadableSegment{segment.base_offset, directory_->PathOf(segment.LogName()), EndOf(i)};
   }
   return std::nullopt;
 }
@@ -299,7 +300,7 @@ void SegmentList::ReplaceWithCompacted(const CompactionGroup& group) {
 
 // ---- repairing ----
 
-void SegmentList::OnRepaired(const Segment& segment, SegmentIndex index, int64_t end_offset) {
+void SegmentList::OnRepaired(const Segment& segment, SegmentIndex index, const OffsetRange& range, bool with_gaps) {
   SYNOD_CHECK(!index_unloaded_ && segment.base_offset <= active().base_offset);
   if (segment.base_offset == active().base_offset) state_.index = std::move(index);
   const auto at = std::ranges::lower_bound(state_.segments, segment.base_offset, {}, &Segment::base_offset);
@@ -308,7 +309,8 @@ void SegmentList::OnRepaired(const Segment& segment, SegmentIndex index, int64_t
   } else {
     state_.segments.insert(at, segment);
   }
-  state_.RemoveDamageBelow(end_offset);
+  state_.RemoveDamage(range);
+  state_.gaps |= with_gaps;
   ClearPositions();
 }
 

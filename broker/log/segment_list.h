@@ -85,6 +85,7 @@ class SegmentList {
   // See PartitionLog.
   std::optional<UnreadableSegment> unreadable_segment() const;
   void ForgetUnreadableSegment() { unreadable_file_id_ = 0; }
+  bool IsUnreadable(size_t i) const { return unreadable_file_id_ == state_.segments[i].file_id; }
 
   // ---- the page cache ----
   // For a follower, whose older records are seldom read: frees the synced pages of the active segment but for the last
@@ -109,18 +110,19 @@ class SegmentList {
   void ReplaceWithCompacted(const CompactionGroup& group);
 
   // ---- repairing ----
-  // The file of `segment` has intact batches again, from the first damage up to `end_offset`. It may be a new one
-  // before the active segment.
-  void OnRepaired(const Segment& segment, SegmentIndex index, int64_t end_offset);
+  // The file of `segment` has the batches of `range` again. It may be a new one before the active segment.
+  void OnRepaired(const Segment& segment, SegmentIndex index, const OffsetRange& range, bool with_gaps);
+  ProducerTable& producers() { return state_.producers; }
+  TransactionTable& transactions() { return state_.transactions; }
+  bool LearnEpoch(LeaderEpoch epoch, int64_t offset) { return state_.epochs.Learn(epoch, offset); }
 
   // ---- other parts of the state ----
   void BeginEpoch(LeaderEpoch epoch) { state_.epochs.Begin(epoch, state_.end_offset); }
   // Forgets the last epochs if they have no records.
   void DropEmptyEpochs() { state_.epochs.CutFrom(state_.end_offset); }
   void AddDamage(const Damage& damage) { state_.AddDamage(damage); }
-  std::vector<Damage> ExchangeDamage(std::vector<Damage> damage) {
-    return std::exchange(state_.damage, std::move(damage));
-  }
+  void RemoveDamage(const OffsetRange& range) { state_.RemoveDamage(range); }
+  void SetEndInDoubt(bool in_doubt) { state_.end_in_doubt = in_doubt; }
   void RestoreProducers(const ProducerTable& found) { state_.producers.RestoreLost(found); }
   void ExpireProducers(int64_t now_ms) {
     state_.producers.Expire(now_ms, settings_->producer_id_expiration_ms, state_.transactions.open_transactions());

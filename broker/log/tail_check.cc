@@ -32,9 +32,12 @@ absl::StatusOr<bool> IsConfirmed(const LogState& state, const BatchScanner& scan
     if (!ahead.status().ok() && !absl::IsDataLoss(ahead.status())) return ahead.status();
     return !after_gap || batch.next_offset() <= std::max(evidence.next_segment, evidence.confirmed_end);
   }
-  const BatchHeader& next = ahead.header();
+  const BatchHeader next = ahead.header();
   if (next.base_offset < batch.next_offset()) return !after_gap;
-  return next.leader_epoch >= batch.leader_epoch;
+  if (next.leader_epoch >= batch.leader_epoch) return true;
+  // One of the two is wrong. A third batch may tell that it is the second.
+  if (ahead.Next()) return ahead.header().leader_epoch == batch.leader_epoch;
+  return ahead.status().ok() || absl::IsDataLoss(ahead.status()) ? absl::StatusOr<bool>(false) : ahead.status();
 }
 
 }  // namespace synod::broker::log

@@ -17,39 +17,41 @@ namespace synod::broker::log {
 namespace {
 
 // Appends segment i to `replay`. Returns the offset up to which it was readable.
-absl::StatusOr<int64_t> ReplaySegment(storage::FileSystem* file_system, const std::string& directory,
-                                      const LogState& state, size_t i, TransactionTable* replay) {
+absl::StatusOr<int64_t> ReplayIntact(storage::FileSystem* file_system, const std::string& directory,
+                                     const LogState& state, size_t i, TransactionTable* replay) {
   const Segment& segment = state.segments[i];
   SYNOD_ASSIGN_OR_RETURN(const std::unique_ptr<storage::File> file,
                          file_system->Open(absl::StrCat(directory, "/", segment.LogName()), storage::OpenMode::kRead));
+  // The bytes of known damage may be absent, or look intact.
+  const auto damage = std::ranges::upper_bound(state.damage, segment.base_offset, {}, &Damage::to);
+  const int64_t end = damage == state.damage.end() ? state.EndOf(i) : std::min(state.EndOf(i), damage->from);
   BatchScanner scanner(file.get(), 0, segment.bytes, BatchScanner::Depth::kWhole);
   int64_t next = segment.base_offset;
   for (; scanner.Next(); next = scanner.header().next_offset()) {
     const BatchHeader& batch = scanner.header();
     // No checksum covers the base offset.
-    if (batch.base_offset < next || (batch.base_offset > next && !state.gaps) || batch.next_offset() > state.EndOf(i))
-      return next;
+    if (batch.base_offset < next || (batch.base_offset > next && !state.gaps) || batch.next_offset() > end) return next;
     if (!TransactionTable::Concerns(batch)) continue;
     replay->Append(batch, scanner.batch(), 0);
     replay->Settle(batch.base_offset);
   }
   if (absl::IsDataLoss(scanner.status())) return next;
   SYNOD_RETURN_IF_ERROR(scanner.status());
-  // Recovery shortens a segment, or leaves out the next one, if their data is missing.
-  const bool lost = std::any_of(state.damage.begin(), state.damage.end(), [&](const Damage& damage) {
-    return damage.from >= next && damage.from < state.EndOf(i);
-  });
-  return lost ? next : state.EndOf(i);
+  return std::max(next, end);
 }
 
-void AddUnreplayed(const std::string& directory, Damage damage, LogState* state) {
-  damage.from = std::max(damage.from, state->start_offset);
-  if (damage.from >= damage.to) return;
+// The rest of a corrupt segment becomes damage. So do the transactions that are open there, whose outcome is unknown.
+absl::Status ReplaySegment(storage::FileSystem* file_system, const std::string& directory, size_t i, LogState* state,
+                           TransactionTable* replay) {
+  SYNOD_ASSIGN_OR_RETURN(const int64_t readable, ReplayIntact(file_system, directory, *state, i, replay));
+  if (readable >= state->EndOf(i)) return absl::OkStatus();
+  const Damage damage{std::max(std::min(readable, replay->first_open_offset()), state->start_offset), state->EndOf(i)};
+  replay->ForgetOpen();
+  if (damage.from >= damage.to) return absl::OkStatus();
   SLOG_ERROR("{}: cannot restore the transactions of offsets {} to {}, because records are corrupt", directory,
              damage.from, damage.to - 1);
-  std::erase_if(state->damage, [&](const Damage& known) { return known.from >= damage.from && known.to <= damage.to; });
   state->AddDamage(damage);
-  state->transactions_in_doubt = true;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -68,10 +70,8 @@ absl::Status CutTransactions(storage::FileSystem* file_system, const std::string
     first = static_cast<size_t>(std::max<ptrdiff_t>(state->SegmentOf(state->segments.back().first_open_offset), 0));
   for (;; first -= std::min(first, count - first)) {
     TransactionTable replay;
-    for (size_t i = first; i < count; ++i) {
-      SYNOD_ASSIGN_OR_RETURN(const int64_t readable, ReplaySegment(file_system, directory, *state, i, &replay));
-      AddUnreplayed(directory, {readable, state->EndOf(i)}, state);
-    }
+    for (size_t i = first; i < count; ++i)
+      SYNOD_RETURN_IF_ERROR(ReplaySegment(file_system, directory, i, state, &replay));
     if (first > 0 && table.NeedsLongerReplay(end, replay, state->segments[first].base_offset)) continue;
     table.CutFrom(end, replay);
     return absl::OkStatus();
@@ -105,12 +105,8 @@ absl::StatusOr<bool> MayUndoAbortFromBelow(storage::FileSystem* file_system, con
 
 absl::Status RebuildAbortedIndex(storage::FileSystem* file_system, const std::string& directory, LogState* state) {
   TransactionTable replay;
-  for (size_t i = 0; i < state->segments.size(); ++i) {
-    SYNOD_ASSIGN_OR_RETURN(const int64_t readable, ReplaySegment(file_system, directory, *state, i, &replay));
-    // The outcome of the transactions that are open there is unknown, so their records must not be served either.
-    if (readable < state->EndOf(i))
-      AddUnreplayed(directory, {std::min(readable, replay.first_open_offset()), state->EndOf(i)}, state);
-  }
+  for (size_t i = 0; i < state->segments.size(); ++i)
+    SYNOD_RETURN_IF_ERROR(ReplaySegment(file_system, directory, i, state, &replay));
   *state->transactions.mutable_aborted() = std::move(*replay.mutable_aborted());
   return absl::OkStatus();
 }

@@ -93,6 +93,17 @@ void TransactionTable::Append(const BatchHeader& batch, std::string_view bytes, 
   run_ = {run_.to == offset ? run_.from : offset, batch.next_offset()};
 }
 
+void TransactionTable::LearnMarker(const BatchHeader& batch, std::string_view bytes, int64_t now_ms) {
+  const std::optional<TransactionMarker> marker = DecodeMarker(bytes);
+  if (!marker.has_value() || marker->number < 0) return;
+  used_ = true;
+  const int64_t offset = batch.base_offset;
+  Marker& last = markers_[batch.producer_id];
+  const int64_t earliest = last.offset < 0 ? offset : std::min(offset, last.earliest_offset);
+  const int16_t epoch = std::max(last.epoch, batch.producer_epoch);
+  if (last.offset < offset) last = {offset, marker->number, epoch, earliest, batch.max_timestamp, now_ms};
+}
+
 std::vector<TransactionTable::Undo>::const_iterator TransactionTable::UndoFrom(int64_t offset) const {
   return std::partition_point(undo_.begin(), undo_.end(), [offset](const Undo& undo) { return undo.offset < offset; });
 }
@@ -123,6 +134,7 @@ void TransactionTable::CutFrom(int64_t offset) {
     if (undo.marker.offset < 0) markers_.erase(undo.producer_id);
     run_ = undo.run;
   }
+  std::erase_if(markers_, [offset](const auto& entry) { return entry.second.offset >= offset; });  // from LearnMarker
   DropFrom(offset);
 }
 

@@ -31,6 +31,18 @@ class TransactionTable {
   void Settle(int64_t high_watermark);
   // Forgets the last markers that are older than `silence_ms`, unless `producers` still has their producer.
   void Expire(int64_t now_ms, int64_t silence_ms, const ProducerTable& producers);
+  // Of a transaction whose batches or marker Append has not seen.
+  void LearnAbort(const AbortedTransaction& aborted) {
+    used_ = true;
+    aborted_.Insert(aborted);
+  }
+  // A repair has brought back this control batch, which Append may not have seen. It ends no transaction.
+  void LearnMarker(const BatchHeader& batch, std::string_view bytes, int64_t now_ms);
+  // Their markers may be among records that are missing.
+  void ForgetOpen() {
+    open_.clear();
+    first_offsets_.clear();
+  }
 
   // ---- truncation ----
   int64_t settled_offset() const { return settled_offset_; }

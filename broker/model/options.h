@@ -122,6 +122,8 @@ struct BrokerOptions {
   // ---- upkeep ----
   absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
   absl::Duration cleaner_backoff = absl::Seconds(15);          // log.cleaner.backoff.ms
+  absl::Duration scrub_interval = absl::Hours(24 * 7);         // synod.scrub.interval.ms; zero: only on request
+  int64_t scrub_max_rate = 32 << 20;  // synod.scrub.max.bytes.per.second, for each log directory
   absl::Duration high_watermark_checkpoint_interval =
       absl::Seconds(5);  // replica.high.watermark.checkpoint.interval.ms
 };

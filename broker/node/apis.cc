@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
+#include "broker/handlers/admin/brokers/damage.h"
 #include "broker/handlers/admin/brokers/log_dirs.h"
 #include "broker/handlers/authorization/admin_requests.h"
 #include "broker/handlers/metadata/read_only_topic.h"
@@ -112,7 +113,14 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
   dispatch->Serve<OffsetForLeaderEpochRequest>({0, 4}, To(&log_offsets_, &handlers::LogOffsets::FindEpochEnds));
   dispatch->Serve<DeleteRecordsRequest>({0, 2}, To(&log_offsets_, &handlers::LogOffsets::DeleteRecords));
   dispatch->Serve<protocol::ReadRangeRequest>({0, 0}, To(&read_range_, &handlers::ReadRange::Handle));
-  dispatch->Hide(protocol::ApiKey::kReadRange);
+  dispatch->Serve<VerifyReplicasRequest>(
+      {0, 0}, [this](const RequestInfo&, const VerifyReplicasRequest& request,
+                     Respond<VerifyReplicasResponse> respond) { respond(handlers::VerifyReplicas(data_, request)); });
+  dispatch->Serve<AcceptGapsRequest>(
+      {0, 0}, [this](const RequestInfo&, const AcceptGapsRequest& request, Respond<AcceptGapsResponse> respond) {
+        respond(handlers::AcceptGaps(data_, request));
+      });
+  for (const ApiKey own : {ApiKey::kReadRange, ApiKey::kVerifyReplicas, ApiKey::kAcceptGaps}) dispatch->Hide(own);
   dispatch->Serve<AlterReplicaLogDirsRequest>(
       {0, 2}, [this](const RequestInfo&, const AlterReplicaLogDirsRequest& request,
                      Respond<AlterReplicaLogDirsResponse> respond) {

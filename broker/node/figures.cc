@@ -135,8 +135,16 @@ void Node::CountLogDirs(Figures* figures) const {
                        space.full(),      space.free_bytes(), space.total_bytes()};
     line.failures = directory->failures();
     replicas_.ForEach([&](const replication::Partition* partition) {
-      line.replicas += partition->directory() == directory.get() ? 1 : 0;
+      if (partition->directory() != directory.get()) return;
+      ++line.replicas;
+      line.damaged_replicas += partition->log()->NextDamage(0).has_value() ? 1 : 0;
     });
+    const replication::Scrubber& scrubber = replicas_.ScrubberOf(directory.get());
+    line.repairs = directory->repairs()->count;
+    line.repaired_bytes = directory->repairs()->bytes;
+    line.scrubbed_bytes = scrubber.verified_bytes();
+    line.scrub_age_seconds = absl::ToInt64Seconds(scrubber.Age());
+    line.scrub_interval_seconds = absl::ToInt64Seconds(parts_.options->scrub_interval);
     for (const auto& [name, move] : replicas_.moves().all()) line.moving_in += move.target == directory.get() ? 1 : 0;
     figures->log_dirs.push_back(std::move(line));
     figures->sync_rounds += directory->syncs()->rounds();

@@ -145,6 +145,10 @@ struct LogDirFigures {
   int32_t replicas = 0;   // open ones
   int32_t moving_in = 0;  // replicas that are being copied from another directory
   uint64_t failures = 0;  // how often it went offline
+  int32_t damaged_replicas = 0;
+  uint64_t repairs = 0, repaired_bytes = 0;
+  uint64_t scrubbed_bytes = 0;
+  int64_t scrub_age_seconds = 0, scrub_interval_seconds = 0;
 };
 
 struct Figures {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/mixed_cluster.h"
 #include "broker/log/shortage.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_rewind.h"
@@ -40,8 +41,21 @@ std::string Follower::Stall() const {
 void Follower::OnState(const cluster::PartitionState& state) {
   listed_in_sync_ = Contains(state.isr, surroundings_.options->id);
   unclean_epoch_ = state.unclean_epoch;
+  const cluster::BrokerInfo* const self = partition_.directory()->image().broker(surroundings_.options->id);
+  const auto member = state.registrations.find(surroundings_.options->id);
+  admitted_in_ = self != nullptr && member != state.registrations.end() && member->second == self->registration
+                     ? state.leader_epoch
+                     : kNoEpoch;
+  ConfirmEnd();
   replica_log_.damage().repair().Begin();
   CutDamage();
+}
+
+// A new leader's high watermark may be behind, so only its admission to the ISR shows that nothing committed is
+// missing.
+void Follower::ConfirmEnd() {
+  if (admitted_in_ != kNoEpoch && admitted_in_ == agreed_in_ && log().end_offset() >= leader_high_watermark_)
+    log().SetEndInDoubt(false);
 }
 
 bool Follower::IsReadable() const {
@@ -51,7 +65,9 @@ bool Follower::IsReadable() const {
 
 void Follower::CutDamage() {
   const int64_t damaged = replica_log_.damage().lost_from();
-  if (damaged < 0 || listed_in_sync_ || !partition_.directory()->is_open() || !replica_log_.SetAside(damaged)) return;
+  if (damaged < 0 || replica_log_.damage().repair().IsInForce() || !cluster::MayTruncateToRepair(listed_in_sync_))
+    return;
+  if (!partition_.directory()->is_open() || !replica_log_.SetAside(damaged)) return;
   surroundings_.events->Add({partition_.name().ToString(), "truncating the log (corrupt records)",
                              absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                              true});
@@ -120,6 +136,7 @@ Taken Follower::TakeAnswer(const Answer& answer, ReceiveBuffer* buffer) {
   if (!replica_log_.Intact(high_watermark)) return Taken::kRefused;
   replica_log_.RaiseHighWatermark(high_watermark);
   agreed_in_ = partition_.epoch();
+  ConfirmEnd();
   replica_log_.Notify(PartitionObserver::Change::kHighWatermark);
   return taken;
 }
@@ -149,6 +166,7 @@ Taken Follower::TakePurgedOffset(int64_t leader_purged, int64_t leader_start) {
 Taken Follower::TakeRecords(const OwnedBytes& records) {
   const absl::Status status = log().AppendAsFollower(records, surroundings_.clock->WallMillis());
   replica_log_.OnAppended();
+  replica_log_.damage().repair().Begin();  // they may have had a placeholder
   if (absl::IsInvalidArgument(status)) {
     SLOG_WARN_LIMITED("{}: rejected records fetched from leader {}: {}", partition_.name().ToString(),
                       partition_.leader().value(), std::string(status.message()));

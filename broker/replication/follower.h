@@ -40,7 +40,7 @@ class Follower {
   void OnState(const cluster::PartitionState& state);
   // The replica begins to follow or to lead in an epoch.
   void OnNewRole();
-  // Truncates at damage that cannot be repaired in place, unless the ISR counts on this replica.
+  // Only in a mixed cluster: truncates at the first damage, unless the ISR counts on this replica.
   void CutDamage();
 
   // Where to go on, as the next Fetch tells it. Only when the log is synced to its end (Partition::IsSynced).
@@ -66,6 +66,7 @@ class Follower {
 
  private:
   log::PartitionLog& log() const { return *replica_log_.log(); }
+  void ConfirmEnd();
   Taken TakeAnswer(const Answer& answer, ReceiveBuffer* buffer);
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(const Answer& answer);
@@ -78,6 +79,7 @@ class Follower {
   bool listed_in_sync_ = false;           // the state counts on this replica
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // as the state says
   LeaderEpoch agreed_in_ = kNoEpoch;
+  LeaderEpoch admitted_in_ = kNoEpoch;  // the state of this epoch lists it with its present registration
   bool diverged_by_compaction_ = false;
   int64_t leader_high_watermark_ = 0;          // as last fetched in this epoch
   int64_t leader_purged_offset_ = 0;           // as last fetched

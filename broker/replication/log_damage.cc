@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/log/range_repair.h"
 #include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
 #include "broker/log/shortage.h"
@@ -38,21 +39,27 @@ struct LogDamage::Reread {
 
 int64_t LogDamage::from() const {
   int64_t corrupt = partition_.log()->damaged_from();
-  if (corrupt >= 0 && repair_.IsPromising()) corrupt = -1;
+  if (corrupt >= 0 && repair_.KeepsRole()) corrupt = -1;
   if (suspect_.verdict == Verdict::kUndecided) return corrupt;
   const int64_t bad = std::max(suspect_.from, partition_.log()->start_offset());
   return corrupt < 0 ? bad : std::min(corrupt, bad);
 }
 
-int64_t LogDamage::lost_from() const {
-  if (gave_up_segment()) return from();
-  return repair_.HasGivenUp() ? partition_.log()->damaged_from() : -1;
-}
+int64_t LogDamage::lost_from() const { return gave_up_segment() ? from() : partition_.log()->damaged_from(); }
 
 void LogDamage::Reset() {
   suspect_ = Suspect();
   watching_.reset();
   repair_.Reset();
+}
+
+// An unmounted disk has no files either. Without the replica's folder the log directory fails, and is opened again.
+bool LogDamage::OnFileMissing(int64_t offset) {
+  if (!partition_.directory()->CheckMounted().ok() || !replica_log_.Intact()) return false;
+  replica_log_.OnRewrite();
+  if (!replica_log_.Succeeded(partition_.log()->repair().OnFileMissing(offset))) return false;
+  const std::optional<log::OffsetRange> damage = partition_.log()->NextDamage(offset);
+  return damage.has_value() && damage->from == offset;
 }
 
 void LogDamage::OnAnswer(const protocol::FetchResponse::Responses::Partitions& answer) {
@@ -149,7 +156,8 @@ bool LogDamage::ProveOldRecords() {
     }
   }
   unproven_end_ = 0;
-  return true;
+  repair_.Begin();
+  return !repair_.MayFindUncommittedGap();
 }
 
 }  // namespace synod::broker::replication

@@ -22,27 +22,30 @@ class LogDamage {
   // All must outlive it.
   LogDamage(Partition* partition, ReplicaLog* replica_log, Surroundings* surroundings)
       : partition_(*partition),
+        replica_log_(*replica_log),
         surroundings_(*surroundings),
         repair_(partition, replica_log, surroundings),
         unproven_end_(replica_log->log()->end_offset()) {}
   LogDamage(const LogDamage&) = delete;
 
-  // The first offset that is corrupt or in a bad segment; -1: none, or its repair is promising.
+  // The first offset that is corrupt or in a bad segment; -1: none, or the replica keeps its role while it is repaired.
   int64_t from() const;
-  // The first offset that is to be truncated and fetched again; -1: none.
+  // The first offset that is corrupt or in a segment that was given up; -1: none.
   int64_t lost_from() const;
   bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
   ReplicaRepair& repair() { return repair_; }
 
   // Begins to read a segment again if the log has met a read error.
   void WatchReadErrors();
+  // See RangeRepair::OnFileMissing. Returns whether the log has damage there now.
+  bool OnFileMissing(int64_t offset);
   // The leader's answer to a fetch at from().
   void OnAnswer(const protocol::FetchResponse::Responses::Partitions& answer);
   // The log was truncated or replaced, so what was found out about its segments no longer holds.
   void Reset();
 
   // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a shortage or a
-  // read error prevented it.
+  // read error prevented it, or that damage is still being repaired.
   bool ProveOldRecords();
 
  private:
@@ -61,6 +64,7 @@ class LogDamage {
   void OnReread(const Reread& reread, bool leader_has_it);
 
   Partition& partition_;
+  ReplicaLog& replica_log_;
   Surroundings& surroundings_;
   ReplicaRepair repair_;
   int64_t unproven_end_;  // what is below it and above the high watermark was not read since the start

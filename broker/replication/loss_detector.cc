@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/link_image.h"
 #include "broker/cluster/losses.h"
+#include "broker/replication/log_damage.h"
 #include "broker/replication/loss_reports.h"
 
 namespace synod::broker::replication {
@@ -56,7 +57,7 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
   if (log.rewind_state().rewound_in >= std::max(epoch.value(), 1) && parts_.image->links().Following(id) != nullptr)
     high_watermark = 0;
   if (log.end_offset() < high_watermark || log.damaged_from() >= 0 || corrupt_wal)
-    suspects_.insert_or_assign(partition.name(), Suspect{id, {epoch, high_watermark}, corrupt_wal});
+    suspects_.insert_or_assign(partition.name(), Suspect{id, {epoch, high_watermark}, corrupt_wal, log.end_offset()});
 }
 
 void LossDetector::OnState(const Partition& partition, const cluster::PartitionState& state) {
@@ -70,8 +71,12 @@ void LossDetector::OnState(const Partition& partition, const cluster::PartitionS
   // A restarted member stays in the set under its old registration while it catches up.
   const auto member = state.registrations.find(parts_.options->id);
   if (member == state.registrations.end() || member->second != parts_.progress->registration()) return;
-  // It resigns if a follower has the records. If none has, CheckDamage reports it.
-  if (partition.log()->damaged_from() >= 0) return;
+  if (partition.role() == Partition::Role::kLeader && partition.log()->end_in_doubt() && state.isr.size() == 1 &&
+      state.eligible.empty()) {
+    return GiveUpDoubtfulEnd(partition);
+  }
+  // It resigns if a follower may have more. If none takes over, CheckDamage reports it.
+  if (partition.damage().from() >= 0 || partition.log()->end_in_doubt()) return;
   const Suspect suspect = suspects_.extract(found).mapped();
   if (suspect.id != partition.topic_id()) return;
   // Otherwise the most recent of several logs was elected (B26).
@@ -134,6 +139,17 @@ bool LossDetector::AllReplicasRun(const TopicPartition& name) const {
          std::ranges::all_of(info->replicas, [this](BrokerId id) { return parts_.image->broker(id) != nullptr; });
 }
 
+void LossDetector::GiveUpDoubtfulEnd(const Partition& partition) {
+  const auto found = suspects_.extract(partition.name());
+  const Suspect suspect = found ? found.mapped() : Suspect{.end_offset = partition.log()->end_offset()};
+  partition.log()->SetEndInDoubt(false);
+  // A link copies its records again. After a graceful stop the checkpoint had the true end.
+  const bool may_lack = !partition.linked() && !partition.directory()->contents()->clean;
+  if (may_lack || suspect.known.offset > suspect.end_offset)
+    ReportDoubtfulEnd(partition, suspect.end_offset, suspect.known);
+  NoteJudged(partition);
+}
+
 // A follower that has the records takes over within replica.lag.time.max.ms (B27). While one that may have them is
 // down, nothing is known, and the partition is under-replicated.
 void LossDetector::CheckDamage() {
@@ -141,12 +157,18 @@ void LossDetector::CheckDamage() {
   std::map<TopicPartition, absl::Duration> damaged;
   parts_.hosted->ForEach([&](const Partition* partition) {
     const TopicPartition& name = partition->name();
-    if (partition->role() != Partition::Role::kLeader || partition->log()->damaged_from() < 0 || !AllReplicasRun(name))
-      return;
+    const log::PartitionLog& log = *partition->log();
+    if (partition->role() != Partition::Role::kLeader || log.damaged_from() < 0 || !AllReplicasRun(name)) return;
+    const ReplicaRepair& repair = partition->damage().repair();
+    for (const Gap& gap : repair.Gaps()) {
+      if (repair.IsLost(gap)) ReportCorruptRecords(*partition, gap.range.from, gap.range.to);
+    }
     const absl::Duration since = damaged[name] = damaged_since_.try_emplace(name, now).first->second;
     const bool sole = parts_.image->partition(name)->replicas.size() == 1;
     if (!sole && now - since < parts_.options->replica_lag_time_max) return;
-    ReportCorruptRecords(*partition);
+    if (log.end_in_doubt()) GiveUpDoubtfulEnd(*partition);
+    if (repair.IsInForce()) return;
+    for (const log::OffsetRange& range : log.damage()) ReportCorruptRecords(*partition, range.from, range.to);
     suspects_.erase(name);
   });
   damaged_since_ = std::move(damaged);

@@ -52,6 +52,7 @@ class LossDetector {
     TopicId id;
     cluster::LogPosition known;  // as for ReportShortLog
     bool corrupt_wal = false;
+    int64_t end_offset = 0;  // when it was opened
   };
 
   // The corrupt write-ahead logs of the directory whose replicas have not all been judged, as ids for the reporter.
@@ -61,6 +62,8 @@ class LossDetector {
   LeaderEpoch JournaledEpoch(const TopicId& id, int32_t partition) const;
   bool AllReplicasRun(const TopicPartition& name) const;
   void CheckDamage();
+  // The leader goes on with the log that it has.
+  void GiveUpDoubtfulEnd(const Partition& partition);
 
   const Parts parts_;
   std::map<TopicPartition, Suspect> suspects_;

@@ -97,19 +97,26 @@ void ReportOutdatedDisk(const Partition& partition, const std::string& event) {
   partition.directory()->losses()->Report(std::move(loss));
 }
 
-void ReportCorruptRecords(const Partition& partition) {
-  log::PartitionLog& log = *partition.log();
-  std::string nothing;
-  const int64_t first = log.damaged_from();
-  for (int64_t from = first, end = 0; from == first || from < log.end_offset(); from = end) {
-    end = std::max(log.SkipUnreadable(from), from + 1);
-    // A read of no offsets touches no file, and fails within known damage.
-    if (from > first && log.Read(from, from, 0, /*at_least_one=*/false, &nothing).ok()) continue;
-    cluster::Loss loss = LossOfReplica(cluster::kCorruptRecordsLoss, partition, from, end, kNoEpoch);
-    loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),
-                               " are corrupt or missing, and no other replica has replaced them; check the disk");
-    partition.directory()->losses()->Report(std::move(loss));
-  }
+void ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end) {
+  // Retention may raise `from`.
+  cluster::Loss loss =
+      LossAt(cluster::kCorruptRecordsLoss, kNoBroker, partition.topic_id(), {partition.name(), from, end},
+             absl::StrCat(partition.log()->EpochAt(end - 1).value(), "/", end));
+  loss.broker = partition.directory()->broker();
+  loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),
+                             " are corrupt or missing, and no other replica has them. Consumers stop there: check the "
+                             "disks, and see `synod topic accept-gaps ",
+                             partition.name().topic, "`");
+  partition.directory()->losses()->Report(std::move(loss));
+}
+
+void ReportDoubtfulEnd(const Partition& partition, int64_t end, const cluster::LogPosition& known) {
+  cluster::Loss loss =
+      LossOfReplica(cluster::kShortLogLoss, partition, end, known.offset > end ? known.offset : -1, known.epoch);
+  loss.reason = absl::StrCat("the end of the log in ", partition.directory()->path(),
+                             " was corrupt or missing, and no other replica could lead instead; check the disk");
+  loss.possible = known.offset <= end;
+  partition.directory()->losses()->Report(std::move(loss));
 }
 
 void ReportReplicasLost(const TopicPartition& name, const TopicId& id, LeaderEpoch epoch, int64_t committed,

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/mixed_cluster.h"
+#include "broker/log/range_repair.h"
 #include "broker/replication/follower.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_rewind.h"
@@ -44,8 +45,12 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
       follower_(std::make_unique<Follower>(this, &replica_log_, surroundings)),
       rewind_(std::make_unique<ReplicaRewind>(this, &replica_log_)),
       start_(std::make_unique<ReplicaStart>(this, &replica_log_, surroundings)) {
-  if (const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events))
-    replica_log_.TruncateTo(*corrupt);
+  const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events);
+  // A batch may reach the disk before the journal has its epoch, but not before the ensemble has.
+  const cluster::PartitionInfo* const info = directory->image().partition(name_);
+  const bool altered = info != nullptr && info->state.has_value() && directory->image().trusted(name_) &&
+                       info->state->leader_epoch < replica_log_.log()->last_epoch();
+  if (corrupt.has_value() && replica_log_.TruncateTo(*corrupt) && altered) replica_log_.log()->SetEndInDoubt(true);
   replica_log_.log()->SettleMarkers(replica_log_.high_watermark());
 }
 
@@ -127,7 +132,7 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   // Who waits for records of an earlier epoch of this broker goes on waiting: they are still in this log.
   if (!assignment.linked) log()->BeginEpoch(state.leader_epoch);
   replica_log_.CancelSetAside();
-  replica_log_.damage().repair().Begin();
+  if (role_ != Role::kLeader) replica_log_.damage().repair().OnLeading();
   rewind_->OnLeading();
   if (role_ != Role::kLeader) {
     LogInfo("became leader", absl::StrCat("leader epoch ", state.leader_epoch.value(), ", end offset ",
@@ -206,9 +211,14 @@ ErrorCode Partition::CheckLeader(int32_t asked) const {
                                                                       : ErrorCode::kNotLeaderOrFollower;
 }
 
+// A leader whose log may be short does not know its producers' sequence numbers, and is about to resign.
+bool Partition::MayAppend() {
+  return directory_->is_open() && replica_log_.Intact() && !(log()->end_in_doubt() && leadership_->CanResign());
+}
+
 log::Appended Partition::Append(const OwnedBytes& batch) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open() || !replica_log_.Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!MayAppend()) return {.error = ErrorCode::kKafkaStorageError};
   // Producers retry after this error, so one that comes early waits for the promotion.
   if (linked()) return {ErrorCode::kNotEnoughReplicas, "the topic awaits `synod link promote`, or is being restored"};
   if (log()->settings().read_only) return {ErrorCode::kNotEnoughReplicas, "the topic has synod.read.only=true"};
@@ -217,7 +227,7 @@ log::Appended Partition::Append(const OwnedBytes& batch) {
 
 log::Appended Partition::AppendMarker(const TransactionMarker& marker) {
   SYNOD_CHECK(role_ == Role::kLeader);
-  if (!directory_->is_open() || !replica_log_.Intact()) return {.error = ErrorCode::kKafkaStorageError};
+  if (!MayAppend()) return {.error = ErrorCode::kKafkaStorageError};
   if (linked()) return {.error = ErrorCode::kPolicyViolation};
   return FinishAppend(log()->AppendMarker(marker, epoch_, surroundings_->clock->WallMillis()), 0);
 }
@@ -311,8 +321,10 @@ void Partition::Retain() {
 }
 
 std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool followers_recopy) {
-  if (!log()->settings().compact || compaction_held_ || rewind_->Pending() || !replica_log_.Intact())
-    return std::nullopt;
+  const bool repairs = log()->repair().draft() == log::SegmentDraft::State::kComplete;
+  if (!repairs && (!log()->settings().compact || compaction_held_ || rewind_->Pending())) return std::nullopt;
+  if (!replica_log_.Intact()) return std::nullopt;
+  if (repairs) replica_log_.OnRewrite();
   if (leadership_.has_value()) {
     log()->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {
@@ -321,6 +333,15 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
   auto compaction = log()->BeginCompaction(high_watermark(), surroundings_->clock->WallMillis());
   compacting_ = compaction.has_value();
   return compaction;
+}
+
+bool Partition::CompactTo(int64_t offset) {
+  if (!replica_log_.Intact() || !log()->CompactTo(offset)) return false;
+  Sync([this] {
+    OnSynced();
+    surroundings_->on_wants_compaction();
+  });
+  return true;
 }
 
 bool Partition::PollCompaction(std::function<void()> on_progress) {

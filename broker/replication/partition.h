@@ -56,9 +56,10 @@ struct Surroundings {
   const BrokerOptions* options = nullptr;
   const Clock* clock = nullptr;
   EventLog* events = nullptr;
-  absl::AnyInvocable<void(Partition*)> on_wants_change;  // its in-sync set is to be written anew
-  absl::AnyInvocable<void(Partition*)> on_moved;         // a follower: the leader is to hear anew where it stands
-  absl::AnyInvocable<void(Partition*)> on_broken;        // see Partition::broken; must close it, in a later turn
+  absl::AnyInvocable<void(Partition*)> on_wants_change;    // its in-sync set is to be written anew
+  absl::AnyInvocable<void(Partition*)> on_moved;           // a follower: the leader is to hear anew where it stands
+  absl::AnyInvocable<void(Partition*)> on_broken;          // see Partition::broken; must close it, in a later turn
+  absl::AnyInvocable<void()> on_wants_compaction = [] {};  // a repair waits for a pass
   protocol::PeerClient* peers = nullptr;
   std::shared_ptr<const void> ranges_in_flight = std::make_shared<char>();  // each request of a repair holds a copy
   // For the operators, since the start.
@@ -181,6 +182,9 @@ class Partition {
   Follower& follower() const { return *follower_; }
 
   // ---- anybody ----
+  LogDamage& damage() const { return replica_log_.damage(); }
+  // See PartitionLog::CompactTo.
+  bool CompactTo(int64_t offset);
   void LogInfo(std::string kind, std::string detail);
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
   void Sync(absl::AnyInvocable<void()> done);
@@ -206,6 +210,7 @@ class Partition {
 
  private:
   using Waits = absl::btree_map<Wait, absl::AnyInvocable<void(ErrorCode)>>;
+  bool MayAppend();
   log::Appended FinishAppend(absl::StatusOr<log::Appended> appended, size_t produced_bytes);
   // After anything that may have moved the high watermark or the in-sync set.
   void Settle();

@@ -147,15 +147,6 @@ bool ReplicaLog::LowerStart(int64_t offset) {
   return Succeeded(log_->LowerStart(offset));
 }
 
-absl::Status ReplicaLog::Repair(std::string_view batches) {
-  if (!Intact()) return absl::UnavailableError("the replica is broken");
-  ++rewrites_;
-  absl::Status status = log_->Repair(batches);
-  const bool refused = absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status);
-  if (!refused && !log::IsReadError(status)) Succeeded(status);
-  return status;
-}
-
 // ---- observers ----
 
 void ReplicaLog::Watch(PartitionObserver* observer) {

@@ -1,12 +1,11 @@
 // The log of one replica with its high watermark. It verifies both before they change, decides what a disk error means,
-// and is the only code that truncates, empties or repairs the log.
+// and is the only code that truncates or empties the log.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -88,8 +87,8 @@ class ReplicaLog {
   bool StartAnewAt(int64_t offset, const char* cause = "it does not overlap the leader's");
   // The records from `offset` to the log's start become damage.
   bool LowerStart(int64_t offset);
-  // See PartitionLog::Repair.
-  absl::Status Repair(std::string_view batches);
+  // A repair is about to change its segments.
+  void OnRewrite() { ++rewrites_; }
   // Counts the occasions on which bytes of its segments may have been replaced.
   uint64_t rewrites() const { return rewrites_; }
   uint64_t truncations() const { return truncations_; }

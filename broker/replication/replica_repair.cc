@@ -1,20 +1,20 @@
 #include "broker/replication/replica_repair.h"
 
 #include <algorithm>
-#include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
+#include "broker/log/placeholder.h"
 #include "broker/protocol/peer_client.h"
+#include "broker/replication/log_damage.h"
 
 namespace synod::broker::replication {
 namespace {
 
-constexpr absl::Duration kRangeTimeout = absl::Seconds(5);
-constexpr absl::Duration kPauseAfterFailedRound = absl::Milliseconds(500);
-// Of one broker. Each answer has about a megabyte.
-constexpr int kMaxRangesInFlight = 8;
-constexpr absl::Duration kPauseForOtherRepairs = absl::Milliseconds(50);
+constexpr absl::Duration kVerifyTimeout = absl::Seconds(5);
+constexpr absl::Duration kPauseBetweenRounds = absl::Milliseconds(500);
+constexpr absl::Duration kPauseAfterChange = absl::Milliseconds(10);
 
 }  // namespace
 
@@ -22,112 +22,217 @@ bool ReplicaRepair::IsInForce() const {
   return cluster::IsInForce(partition_.directory()->image(), cluster::kRepairFeature);
 }
 
-bool ReplicaRepair::HasGivenUp() const {
-  const std::optional<log::OffsetRange> range = partition_.log()->RepairableRange();
-  return !range.has_value() || refused_ == std::pair(partition_.epoch(), range->from) || !IsInForce();
+bool ReplicaRepair::KeepsRole() const {
+  if (!IsInForce()) return false;
+  if (partition_.role() != Partition::Role::kLeader) return true;
+  const std::vector<Gap> gaps = gaps_.empty() ? gaps_ : Gaps();
+  return !log().end_in_doubt() && (gaps.empty() || (!failed_ && gaps.back().range.to <= partition_.high_watermark()));
 }
 
-bool ReplicaRepair::IsPromising() const {
-  return !failed_ && partition_.log()->damaged_end() <= partition_.high_watermark() && !HasGivenUp();
+bool ReplicaRepair::MayFindUncommittedGap() const {
+  const std::optional<log::OffsetRange> damage = log().NextDamage(partition_.high_watermark());
+  return damage.has_value() && KeepsRole();
+}
+
+void ReplicaRepair::OnLeading() {
+  if (!gaps_.empty() || !found_.empty()) Reset();
+  Begin();
 }
 
 void ReplicaRepair::Reset() {
+  fetch_.Cancel();
   round_.reset();
-  refused_.reset();
+  gaps_.clear();
+  found_.clear();
+  accepted_.clear();
+  obstacle_.clear();
   failed_ = false;
   repaired_from_ = -1;
 }
 
-protocol::ReadRangeRequest ReplicaRepair::RequestFor(const log::OffsetRange& range) const {
-  return {.topic_id = partition_.topic_id(),
-          .partition = partition_.name().partition,
-          .from_offset = range.from,
-          .to_offset = range.to,
-          .rewound_in = partition_.log()->rewind_state().rewound_in};
+void ReplicaRepair::AskLeaderToVerify() {
+  if (!IsInForce() || std::exchange(asking_leader_, true)) return;
+  const protocol::ReadRangeRequest nothing{.topic_id = partition_.topic_id(), .partition = partition_.name().partition};
+  surroundings_.peers->Call(
+      partition_.leader(), nothing, 0, kVerifyTimeout,
+      scope_.Bind([this](const absl::StatusOr<const protocol::ReadRangeResponse*>&) { asking_leader_ = false; }));
 }
 
-std::vector<BrokerId> ReplicaRepair::Sources() const {
-  const cluster::ClusterImage& image = partition_.directory()->image();
-  const cluster::PartitionInfo* const info = image.partition(partition_.name());
-  if (info == nullptr || !image.trusted(partition_.name())) return {};
-  std::vector<BrokerId> sources = info->replicas;
-  if (info->state.has_value()) {
-    for (const BrokerId id : info->state->isr) {
-      if (!Contains(sources, id)) sources.push_back(id);
-    }
-  }
-  std::erase_if(sources, [&](BrokerId id) { return id == surroundings_.options->id || image.broker(id) == nullptr; });
-  std::ranges::stable_partition(sources, [this](BrokerId id) { return id != partition_.leader(); });
-  return sources;
+// ---- rounds ----
+
+// A segment with a bad sector is no damage, because it may become readable again. It is replaced whole or not at all.
+std::optional<log::OffsetRange> ReplicaRepair::NextWanted(int64_t offset) const {
+  const std::optional<log::OffsetRange> damage = log().NextDamage(offset);
+  const auto segment = partition_.damage().gave_up_segment() ? log().unreadable_segment() : std::nullopt;
+  if (!segment.has_value()) return damage;
+  const log::OffsetRange whole{std::max(segment->base_offset, log().start_offset()), segment->end_offset};
+  const bool first =
+      offset <= whole.from && whole.from < whole.to && (!damage.has_value() || whole.from <= damage->from);
+  return first ? whole : damage;
 }
 
 void ReplicaRepair::Begin() {
   if (round_ != nullptr) return;
-  if (partition_.log()->damaged_from() < 0) return Reset();
-  if (!partition_.log()->RepairableRange().has_value() || !IsInForce()) return;
+  if (!NextWanted(0).has_value()) return Reset();
+  if (!IsInForce() || partition_.retired() || !partition_.directory()->is_open()) return;
   round_ = std::make_unique<TaskScope>();
-  unasked_ = Sources();
-  // Not within this call, because the end of a round calls the partition.
-  partition_.directory()->loop()->Post(round_->Bind([this] { AskNext(); }));
+  cursor_ = 0;
+  found_.clear();
+  failing_ = false;
+  // A checkpoint lists the damage before its bytes change. Not within this call, because a round calls the partition.
+  partition_.directory()->loop()->Post(round_->Bind([this] {
+    if (partition_.retired() || !partition_.directory()->is_open()) return Reset();
+    partition_.Sync(round_->Bind([this] { NextRange(); }));
+  }));
 }
 
-void ReplicaRepair::AskNext() {
-  if (partition_.retired() || !partition_.directory()->is_open()) return Reset();
-  const std::optional<log::OffsetRange> range = partition_.log()->RepairableRange();
-  if (!range.has_value() || unasked_.empty()) return EndRound(/*failed=*/range.has_value());
-  if (surroundings_.ranges_in_flight.use_count() > kMaxRangesInFlight)
-    return partition_.directory()->loop()->PostAfter(kPauseForOtherRepairs, round_->Bind([this] { AskNext(); }));
-  const BrokerId source = unasked_.back();
-  unasked_.pop_back();
-  surroundings_.peers->Call(source, RequestFor(*range), 0, kRangeTimeout,
-                            round_->Bind([this, source, from = range->from, counted = surroundings_.ranges_in_flight](
-                                             const Answer& answer) { OnAnswer(source, from, answer); }));
-}
-
-void ReplicaRepair::OnAnswer(BrokerId source, int64_t from, const Answer& answer) {
-  if (partition_.retired() || !partition_.directory()->is_open()) return Reset();
-  const std::optional<log::OffsetRange> range = partition_.log()->RepairableRange();
-  // The start has risen, or a read has found earlier damage.
-  if (!range.has_value() || range->from != from) return EndRound(/*failed=*/false);
-  const ErrorCode error = answer.ok() ? static_cast<ErrorCode>((*answer)->error_code) : ErrorCode::kRequestTimedOut;
-  bool differs = error == ErrorCode::kOffsetOutOfRange;
-  if (error == ErrorCode::kNone) {
-    const absl::Status status = replica_log_.Repair((*answer)->records.value_or(""));
-    if (partition_.retired() || round_ == nullptr) return;  // a disk error has closed it
-    if (status.ok()) {
-      repaired_from_ = repaired_from_ < 0 ? from : std::min(repaired_from_, from);
-      if (partition_.log()->damaged_from() < 0) {
-        surroundings_.events->Add(
-            {partition_.name().ToString(), "repaired corrupt records",
-             absl::StrCat("from offset ", repaired_from_, ", the last with the copy of broker ", source.value()),
-             true});
-      }
-      return partition_.Sync(round_->Bind([this] { EndRound(/*failed=*/false); }));
-    }
-    differs = absl::IsFailedPrecondition(status);
+void ReplicaRepair::NextRange() {
+  if (partition_.retired() || !partition_.directory()->is_open() || partition_.broken()) return Reset();
+  const cluster::ClusterImage& image = partition_.directory()->image();
+  const cluster::PartitionInfo* const info = image.partition(partition_.name());
+  const std::optional<log::OffsetRange> range = NextWanted(cursor_);
+  if (!range.has_value() || info == nullptr || !image.trusted(partition_.name())) return EndRound();
+  range_ = *range;
+  gap_ = {range_, info->replicas, surroundings_.clock->Monotonic()};
+  for (const BrokerId id : info->state.has_value() ? info->state->isr : std::vector<BrokerId>()) {
+    if (!Contains(gap_.unheard, id)) gap_.unheard.push_back(id);
   }
-  if (differs && source == partition_.leader()) refused_ = {partition_.epoch(), from};
+  std::erase(gap_.unheard, surroundings_.options->id);
+  unasked_ = gap_.unheard;
+  std::erase_if(unasked_, [&](BrokerId id) { return image.broker(id) == nullptr || Contains(info->offline, id); });
+  for (const BrokerId first : {partition_.leader(), last_source_})
+    std::ranges::stable_partition(unasked_, [first](BrokerId id) { return id != first; });
   AskNext();
 }
 
-// The partition may now leave the ISR or rejoin it, and that may reset this object.
-void ReplicaRepair::EndRound(bool failed) {
-  failed_ |= failed;
-  const auto go_on = [this] {
-    round_.reset();
-    if (partition_.retired() || !partition_.directory()->is_open()) return;
-    if (partition_.role() == Partition::Role::kFollower) surroundings_.on_moved(&partition_);
-    partition_.CheckInSync();
-  };
-  partition_.directory()->loop()->PostAfter(failed ? kPauseAfterFailedRound : absl::ZeroDuration(),
-                                            round_->Bind(go_on));
-  if (failed) partition_.CheckInSync();
+void ReplicaRepair::AskNext() {
+  if (unasked_.empty()) return OnNobodyDelivered();
+  const BrokerId source = unasked_.back();
+  unasked_.pop_back();
+  fetch_.Fetch(source, range_, [this, source](const RangeFetch::Outcome& outcome) { OnFetched(source, outcome); });
 }
 
-void ReplicaRepair::AskLeaderToVerify() {
-  if (!IsInForce() || std::exchange(asking_leader_, true)) return;
-  surroundings_.peers->Call(partition_.leader(), RequestFor({}), 0, kRangeTimeout,
-                            scope_.Bind([this](const Answer&) { asking_leader_ = false; }));
+void ReplicaRepair::OnFetched(BrokerId source, const RangeFetch::Outcome& outcome) {
+  if (partition_.retired() || !partition_.directory()->is_open() || partition_.broken()) return Reset();
+  switch (outcome.result) {
+    case RangeFetch::Result::kWritten:
+      last_source_ = source;
+      repaired_from_ = repaired_from_ < 0 ? range_.from : std::min(repaired_from_, range_.from);
+      return NextRange();
+    case RangeFetch::Result::kChanged:
+      cursor_ = 0;
+      found_.clear();
+      return partition_.directory()->loop()->PostAfter(
+          kPauseAfterChange, round_->Bind([this] { partition_.Sync(round_->Bind([this] { NextRange(); })); }));
+    case RangeFetch::Result::kLacks:
+      std::erase(gap_.unheard, source);
+      gap_.range.to = std::min(gap_.range.to, outcome.lacks_to);
+      break;
+    case RangeFetch::Result::kFailed:
+      break;
+  }
+  AskNext();
+}
+
+void ReplicaRepair::OnNobodyDelivered() {
+  const int64_t from = gap_.range.from;
+  const auto accepted =
+      std::ranges::find_if(accepted_, [from](const auto& range) { return range.from <= from && from < range.to; });
+  if (accepted == accepted_.end()) return AddGap();
+  const log::OffsetRange given_up{from, std::min(gap_.range.to, accepted->to)};
+  fetch_.Fill(given_up, [this, given_up](const RangeFetch::Outcome& outcome) {
+    obstacle_ = std::string(outcome.why.message());
+    if (!obstacle_.empty()) return AddGap();
+    if (outcome.result != RangeFetch::Result::kWritten) return OnFetched(kNoBroker, outcome);
+    surroundings_.events->Add({partition_.name().ToString(), "gave up lost records at an operator's command",
+                               absl::StrCat("offsets ", given_up.from, " to ", given_up.to - 1), true});
+    NextRange();
+  });
+}
+
+void ReplicaRepair::AddGap() {
+  for (const Gap& known : gaps_) {
+    if (known.range.to == gap_.range.to && known.unheard == gap_.unheard) gap_.since = known.since;
+  }
+  if (const Leadership* const leadership = partition_.leadership()) {
+    const cluster::ClusterImage& image = partition_.directory()->image();
+    failing_ |= std::ranges::any_of(gap_.unheard, [&](BrokerId id) {
+      return Contains(leadership->state().isr, id) && image.broker(id) != nullptr;
+    });
+  }
+  found_.push_back(gap_);
+  cursor_ = gap_.range.to;
+  NextRange();
+}
+
+// The partition may now resign, and that may reset this object.
+void ReplicaRepair::EndRound() {
+  gaps_ = std::exchange(found_, {});
+  failed_ = failing_;
+  if (repaired_from_ >= 0) {
+    ++partition_.directory()->repairs()->count;
+    surroundings_.events->Add({partition_.name().ToString(), "repaired corrupt records",
+                               absl::StrCat("from offset ", std::exchange(repaired_from_, -1),
+                                            ", the last with the copy of broker ", last_source_.value()),
+                               true});
+  }
+  const bool damaged = NextWanted(0).has_value();
+  partition_.directory()->loop()->PostAfter(damaged ? kPauseBetweenRounds : absl::ZeroDuration(), round_->Bind([this] {
+    round_.reset();
+    if (!partition_.retired() && partition_.directory()->is_open()) partition_.CheckInSync();
+  }));
+  if (damaged) partition_.CheckInSync();
+}
+
+// ---- gaps ----
+
+std::vector<Gap> ReplicaRepair::Gaps() const {
+  std::vector<Gap> present;
+  for (Gap gap : gaps_) {
+    const std::optional<log::OffsetRange> damage = log().NextDamage(gap.range.from);
+    if (!damage.has_value() || damage->from >= gap.range.to) continue;
+    gap.range = {damage->from, std::min(damage->to, gap.range.to)};
+    present.push_back(std::move(gap));
+  }
+  return present;
+}
+
+std::optional<Gap> ReplicaRepair::GapAt(int64_t offset) const {
+  const std::optional<log::OffsetRange> damage = log().NextDamage(offset);
+  if (!damage.has_value()) return std::nullopt;
+  for (Gap& gap : Gaps()) {
+    if (gap.range.from > damage->from || gap.range.to <= damage->from) continue;
+    gap.range.from = damage->from;
+    return gap;
+  }
+  return std::nullopt;
+}
+
+bool ReplicaRepair::IsLost(const Gap& gap) const {
+  const cluster::PartitionInfo* const info = partition_.directory()->image().partition(partition_.name());
+  if (!gap.unheard.empty() || info == nullptr) return false;
+  return info->replicas.size() == 1 ||
+         surroundings_.clock->Monotonic() - gap.since >= surroundings_.options->replica_lag_time_max;
+}
+
+std::string ReplicaRepair::PlaceholderAt(int64_t offset) const {
+  const std::optional<Gap> gap = GapAt(offset);
+  const Leadership* const leadership = partition_.leadership();
+  if (!gap.has_value() || leadership == nullptr || (!KeepsRole() && leadership->CanResign()) ||
+      !cluster::IsInForce(partition_.directory()->image(), cluster::kGapsFeature)) {
+    return "";
+  }
+  // One for each leader epoch, so that the follower can verify the records if they turn up.
+  const LeaderEpoch epoch = std::max(log().EpochAt(gap->range.from), LeaderEpoch(0));
+  const int64_t epoch_end = log().EndOfEpoch(epoch).end_offset;
+  return log::EncodePlaceholder(
+      gap->range.from, epoch_end > gap->range.from ? std::min(gap->range.to, epoch_end) : gap->range.to, epoch);
+}
+
+void ReplicaRepair::Accept(const log::OffsetRange& range) {
+  if (std::ranges::find(accepted_, range) == accepted_.end()) accepted_.push_back(range);
+  obstacle_.clear();
+  Begin();
 }
 
 }  // namespace synod::broker::replication

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/link_image.h"
+#include "broker/log/placeholder.h"
 #include "broker/log/read_error.h"
 #include "broker/replication/loss_reports.h"
 #include "coordinator/base/log.h"
@@ -16,7 +17,8 @@ bool HasCompactionGaps(std::string_view batches, int64_t end) {
   while (batches.size() >= kBatchHeaderBytes) {
     const BatchHeader batch = BatchHeader::Decode(batches);
     if (!batch.Fault().empty() || batch.size_bytes() > batches.size()) break;
-    if (batch.base_offset > end || batch.record_count <= batch.last_offset_delta) return true;
+    if (batch.base_offset > end || (batch.record_count <= batch.last_offset_delta && !log::IsPlaceholder(batch)))
+      return true;
     end = batch.next_offset();
     batches.remove_prefix(batch.size_bytes());
   }
@@ -94,9 +96,7 @@ bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch ep
   if (*whole) {
     if (!Restart(0, {.rewound_in = epoch.value(), .restarted_in = epoch.value()})) return false;
   } else {
-    // A truncation cannot keep what follows a corrupt header.
-    const int64_t damaged = log().damaged_from();
-    if (!replica_log_.SetAside(damaged < 0 ? offset : std::min(offset, damaged))) return false;
+    if (!replica_log_.SetAside(offset)) return false;
     partition_.LogInfo("truncating the log (synod link rewind)",
                        absl::StrCat("from offset ", end.offset, " to ", offset));
     if (offset < start ? !replica_log_.StartAnewAt(offset, "synod link rewind") : !replica_log_.TruncateTo(offset))

@@ -104,6 +104,9 @@ void ReplicaStart::Retain() {
   LogDeletion(*deleted);
   if (log().start_offset() == start) return;
   OnRaised();
+  // The first agreed start must include this, or a follower that is further behind would wait for ever.
+  if (!in_force_ && partition_.leadership() != nullptr)
+    partition_.WantStart({.offset = log().start_offset()}, /*urgent=*/false);
   // Otherwise the leader would go on sending consumers here for the deleted records.
   if (partition_.role() == Partition::Role::kFollower && surroundings_.options->rack_aware_fetch)
     surroundings_.on_moved(&partition_);

@@ -7,7 +7,6 @@
 
 #include "broker/log/shortage.h"
 #include "broker/replication/follower.h"
-#include "coordinator/base/status_macros.h"
 
 namespace synod::broker::replication {
 
@@ -19,6 +18,12 @@ Replicas::Replicas(Parts parts)
                     .on_wants_change = [this](Partition* partition) { in_sync_changes_.Add(partition->name()); },
                     .on_moved = [this](Partition* partition) { fetchers_.Update(partition, /*tell_anew=*/true); },
                     .on_broken = std::bind_front(&DiskFailures::OnBroken, &disk_failures_),
+                    .on_wants_compaction =
+                        [this] {
+                          parts_.loop->Post(scope_.Bind([this] {
+                            for (const auto& upkeep : upkeep_) upkeep->Compact();
+                          }));
+                        },
                     .peers = parts_.fetches},
       in_sync_changes_(parts_.store, parts_.image, parts_.loop, parts_.options->isr_change_interval,
                        [this](const TopicPartition& name) { return hosted_.Find(name); }),
@@ -67,7 +72,7 @@ Replicas::~Replicas() {
 }
 
 absl::Status Replicas::Start() {
-  SYNOD_RETURN_IF_ERROR(directories_.Start());
+  const absl::Status started = directories_.Start();
   for (const auto& directory : directories_) {
     const auto for_each = std::bind_front(&HostedReplicas::ForEachIn, &hosted_, directory.get());
     // All but the first reveal a disk that was full, and may have been reported so, only between two checks.
@@ -82,13 +87,15 @@ absl::Status Replicas::Start() {
       RetryPostponed();
       if (progress_.complete()) loss_detector_.Check();
       loss_reporter_.Update();
+      offline_.CheckDamage();
       outdated_.Tick();
     };
-    upkeep_.push_back(std::make_unique<Upkeep>(Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(),
-                                                             for_each, on_disk_checked, parts_.image}));
-    upkeep_.back()->Start();
+    upkeep_.push_back(std::make_unique<Upkeep>(
+        Upkeep::Parts{parts_.options, parts_.clock, parts_.loop, directory.get(), for_each, on_disk_checked,
+                      parts_.image, [this](const TopicPartition& name) { return hosted_.Find(name); }}));
+    if (started.ok()) upkeep_.back()->Start();
   }
-  return absl::OkStatus();
+  return started;
 }
 
 void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
@@ -98,6 +105,11 @@ void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
   disk_failures_.Stop();
   for (const auto& upkeep : upkeep_) upkeep->Stop();
   clean_close_.Start(std::move(done));
+}
+
+Scrubber& Replicas::ScrubberOf(const LogDirectory* directory) const {
+  const auto found = std::ranges::find(directories_, directory, &std::unique_ptr<LogDirectory>::get);
+  return upkeep_[static_cast<size_t>(found - directories_.begin())]->scrubber();
 }
 
 void Replicas::CheckInvariants() const {

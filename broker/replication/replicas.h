@@ -92,6 +92,7 @@ class Replicas {
   cluster::LossSink* losses() { return &loss_reporter_; }
   size_t unacknowledged_losses() const { return loss_reporter_.unacknowledged(); }
   const LogDirectories& directories() const { return directories_; }
+  Scrubber& ScrubberOf(const LogDirectory* directory) const;
   const Fetchers& fetchers() const { return fetchers_; }
   const DirectoryMoves& moves() const { return moves_; }
   const OfflineReplicas& offline() const { return offline_; }
@@ -146,6 +147,7 @@ class Replicas {
   CleanClose clean_close_;
   DiskFailures disk_failures_;
   std::vector<std::unique_ptr<Upkeep>> upkeep_;  // one for each directory
+  TaskScope scope_;
 };
 
 }  // namespace synod::broker::replication

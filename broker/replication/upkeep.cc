@@ -24,6 +24,13 @@ void Upkeep::Start() {
   Every(parts_.options->retention_check_interval, &Upkeep::Retain);
   Every(StartInterval(), &Upkeep::MoveStarts);
   Every(std::max(parts_.options->cleaner_backoff, absl::Milliseconds(10)), &Upkeep::Compact);
+  scrubber_.Start();
+}
+
+std::vector<TopicPartition> Upkeep::Names() const {
+  std::vector<TopicPartition> names;
+  parts_.for_each([&names](const std::shared_ptr<Partition>& partition) { names.push_back(partition->name()); });
+  return names;
 }
 
 void Upkeep::Every(absl::Duration interval, void (Upkeep::*work)()) {
@@ -38,7 +45,9 @@ void Upkeep::CheckInSync() {
 }
 
 void Upkeep::Stop() {
+  stopped_ = true;
   scope_.Cancel();
+  scrubber_.Stop();
   retention_.Stop();
   erasures_.Stop();
   const LogDirectory& directory = *parts_.directory;
@@ -107,7 +116,7 @@ void Upkeep::CheckDisk() {
 }
 
 void Upkeep::Compact() {
-  if (running_.has_value() || pausing_ || !parts_.directory->responsive()) return;
+  if (stopped_ || running_.has_value() || pausing_ || !parts_.directory->responsive()) return;
   const bool followers_recopy = cluster::IsInForce(*parts_.image, cluster::kPurgedOffsetFeature);
   std::optional<log::PartitionLog::Compaction> compaction;
   // In rotation, so that a busy partition does not keep the others waiting.
@@ -131,6 +140,8 @@ void Upkeep::Compact() {
 
 void Upkeep::Compacted(absl::Status status) {
   if (!running_->partition->retired() && !running_->partition->broken() && parts_.directory->is_open()) {
+    // A pass cannot tell where the corruption is.
+    if (absl::IsDataLoss(status)) scrubber_.Request(running_->partition->name());
     status = running_->finish(std::move(status));
     if (!status.ok()) parts_.directory->Fail(status);
   }

@@ -1,11 +1,12 @@
 // What is done for the replicas of a log directory from time to time: followers that stay behind, high watermarks to
-// the disk, retention, compaction, free space.
+// the disk, retention, compaction, scrubbing, free space.
 #pragma once
 
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -16,6 +17,7 @@
 #include "broker/replication/high_watermarks.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/retention_schedule.h"
+#include "broker/replication/scrubber.h"
 #include "coordinator/base/clock.h"
 #include "coordinator/base/executor.h"
 #include "coordinator/base/task_scope.h"
@@ -35,6 +37,7 @@ class Upkeep {
     std::function<void(const Visit&)> for_each;  // calls it with every replica of the directory
     std::function<void()> on_disk_checked;       // every second, after the free space was measured
     const cluster::ClusterImage* image = nullptr;
+    std::function<Partition*(const TopicPartition&)> find;  // as for the Scrubber
   };
   explicit Upkeep(Parts parts) : parts_(std::move(parts)) {}
   Upkeep(const Upkeep&) = delete;
@@ -42,6 +45,9 @@ class Upkeep {
   void Start();
   // Also writes the high watermarks.
   void Stop();
+  // Begins the compaction that comes next, if none runs.
+  void Compact();
+  Scrubber& scrubber() { return scrubber_; }
 
  private:
   void Every(absl::Duration interval, void (Upkeep::*work)());
@@ -54,8 +60,7 @@ class Upkeep {
   void MoveStarts();
   absl::Duration StartInterval() const;
   void CheckDisk();
-  // Begins the compaction that comes next, if none runs.
-  void Compact();
+  std::vector<TopicPartition> Names() const;
   void Compacted(absl::Status status);
   void AwaitInstall(absl::Duration pause);
 
@@ -74,6 +79,8 @@ class Upkeep {
   TopicPartition last_compacted_;
   RetentionSchedule retention_{parts_.clock, parts_.loop, [this] { Compact(); }};
   RetentionSchedule erasures_{parts_.clock, parts_.loop, [] {}};
+  Scrubber scrubber_{{parts_.options, parts_.clock, parts_.directory, [this] { return Names(); }, parts_.find}};
+  bool stopped_ = false;
   TaskScope scope_;
 };
 

@@ -115,6 +115,8 @@ void AddReplication(BrokerOptions* o, Setters* setters) {
       {"synod.log.truncated.retention.ms", Millis(&o->truncated_retention, 1)},
       {"synod.log.dir.slow.ms", Millis(&o->log_dir_slow, 1)},
       {"synod.log.dir.stall.ms", Millis(&o->log_dir_stall, 1)},
+      {"synod.scrub.interval.ms", Millis(&o->scrub_interval, 0, kInt64Max / 1000000)},
+      {"synod.scrub.max.bytes.per.second", Integer(&o->scrub_max_rate, 1 << 10, kInt64Max)},
       {"synod.link.sync.interval.ms", Millis(&o->link_sync_interval, 100)},
       {"synod.features.hold.back", FeatureNames(&o->features_held_back)},
       {"replica.lag.time.max.ms", Millis(&o->replica_lag_time_max, 1, kInt64Max / 1000000)},

@@ -114,6 +114,23 @@ void LogDirMetrics(const node::Figures& f, PrometheusText* out) {
   each_open(&Directory::free_bytes);
   out->Gauge("synod_broker_log_dir_capacity_bytes", "Size of the log directory's disk; absent while it is offline");
   each_open(&Directory::total_bytes);
+  out->Gauge("synod_broker_log_dir_damaged_replicas",
+             "Replicas in the log directory with records that are corrupt or missing");
+  each([](const Directory& d) { return d.damaged_replicas; });
+  out->Counter("synod_broker_log_dir_repairs_total",
+               "Times that damaged records were replaced by those of another replica");
+  each([](const Directory& d) { return d.repairs; });
+  out->Counter("synod_broker_log_dir_repaired_bytes_total",
+               "Bytes fetched from other replicas to replace damaged records");
+  each([](const Directory& d) { return d.repaired_bytes; });
+  out->Counter("synod_broker_log_dir_scrubbed_bytes_total", "Bytes that the scrubber has verified");
+  each([](const Directory& d) { return d.scrubbed_bytes; });
+  out->Gauge("synod_broker_log_dir_scrub_age_seconds",
+             "Time since the scrubber's last full pass ended, or else since it first ran");
+  each([](const Directory& d) { return d.scrub_age_seconds; });
+  out->Gauge("synod_broker_log_dir_scrub_interval_seconds",
+             "synod.scrub.interval.ms, in seconds; 0 if it runs only on request");
+  each([](const Directory& d) { return d.scrub_interval_seconds; });
 }
 
 void Cluster(const node::Figures& f, PrometheusText* out) {

@@ -68,6 +68,7 @@ socket.request.max.bytes=104857600 fetch.max.bytes=57671680 num.partitions=2 def
 max.incremental.fetch.session.cache.slots=500 synod.max.fetch.session.partitions=100000
 auto.create.topics.enable=false delete.topic.enable=false max.broker.partitions=100 unclean.leader.election.enable=false
 auto.leader.rebalance.enable=false leader.imbalance.check.interval.seconds=30 synod.log.sync=true replica.lag.time.max.ms=20000
+synod.scrub.interval.ms=86400000 synod.scrub.max.bytes.per.second=1000000
 cordoned.log.dirs=@DIR@ synod.log.dir.slow.ms=8000 synod.log.dir.stall.ms=800 synod.log.dirs.removed=AAAAAAAAAAAAAAAAAAAAAQ
 synod.log.truncated.retention.ms=86400000 synod.log.wal.bytes=67108864 synod.absent.replica.wait.ms=-1
 synod.link.config.dir=/etc/synod/links synod.link.sync.interval.ms=5000 synod.deleted.topic.retention.ms=3600000

@@ -7,7 +7,8 @@
  *   common prefix is their intersection, and no epoch is stored.
  * - A broker that is down is one that takes no steps. A restart only ends its registration, and each election chooses
  *   which brokers are present.
- * - The leader learns a follower's position at once, except that it keeps the last one of a follower that was damaged.
+ * - The leader learns a follower's position at once, except that it keeps the last one of a follower that must
+ *   truncate to repair.
  * - Only the leader stores a high watermark. In an election at most one replica, the informed one, knows what is
  *   committed; the others know only their start offsets.
  * - Replicas are interchangeable, so the current or last leader is kept in slot 0, and the other two are sorted.
@@ -137,6 +138,9 @@ hidden byte damaged, sound, complete, at_position, better, two_logs, may_go_on, 
 #define actual_start(r) (log_start[r] + (has(headless, r) -> size[unreadable[r]] : 0))
 #define readable(r) (from(records[r], log_start[r]) & ~unreadable[r])
 #define before_damage(r) (records[r] & (below(unreadable[r], 1) - 1))
+/* A log that is repaired in place counts as whole, for its leader and in an election. */
+#define counts_as_damaged(r) (repair_by_truncation && unreadable[r] != 0)
+#define reported(r) (repair_by_truncation -> before_damage(r) : records[r])
 #define committed_end(r) size[records[r] & acknowledged]
 #define leading has(unchanged, LEADER)
 #define sole_member (size[isr] == 1)
@@ -227,8 +231,8 @@ inline settle() {
       when(!may_fail || !old_branch, abandoned[i] = 0);
       if
       :: has(stale, i) -> skip
-      :: !has(stale, i) && leading && i != LEADER && (before_damage(i) & ~records[LEADER]) == 0 ->
-        matching = matching | only(i); position[i] = size[before_damage(i)]
+      :: !has(stale, i) && leading && i != LEADER && (reported(i) & ~records[LEADER]) == 0 ->
+        matching = matching | only(i); position[i] = size[reported(i)]
       :: else -> position[i] = 0
       fi
     }
@@ -248,9 +252,10 @@ inline settle() {
 #define has_leader_start(r) (start_is_agreed || join_without_start || log_start[r] >= smaller(log_start[LEADER], requested_start))
 #define may_join(r) (has(matching, r) && position[r] >= larger(high_watermark, epoch_start) && has_leader_start(r) && \
                      (!has(removed, r) || position[r] >= log_end(LEADER) || no_refetch_after_removal))
-/* Any follower may be removed at any time, but not by a damaged leader. */
+#define keeps_role (unreadable[LEADER] == 0 || (!repair_by_truncation && (unreadable[LEADER] & from(records[LEADER], high_watermark)) == 0))
+/* Any follower may be removed at any time, but not by a leader that wants to resign. */
 #define may_propose(wanted) (next_isr == 0 && (wanted != isr || (eligible != 0 && !sole_member)) && \
-                             (unreadable[LEADER] == 0 || (isr & ~wanted) == 0) && \
+                             (keeps_role || (isr & ~wanted) == 0) && \
                              (!has(wanted & ~isr, 1) || may_join(1)) && (!has(wanted & ~isr, 2) || may_join(2)))
 
 inline propose(wanted) {
@@ -361,7 +366,10 @@ proctype leader() {
 
 #define next_record(r) below(records[LEADER] & ~records[r], 1)
 #define diverges(r) ((records[r] & ~records[LEADER]) != 0 && (unreadable[r] == 0 || !repair_by_truncation))
-#define can_copy(r) (unreadable[r] == 0 && (records[r] & ~records[LEADER]) == 0 && (next_record(r) & readable(LEADER)) != 0)
+/* The follower gets a placeholder for a record that its leader cannot read. */
+#define can_pass(r) (!repair_by_truncation && (next_record(r) & unreadable[LEADER]) != 0 && (keeps_role || sole_member))
+#define can_copy(r) (!counts_as_damaged(r) && (records[r] & ~records[LEADER]) == 0 && \
+                     ((next_record(r) & readable(LEADER)) != 0 || can_pass(r)))
 /* Before the upgrade followers adopt the leader's start. Runs in which that already erases too much are left out. */
 #define start_to_follow (follow_leader_start -> actual_start(LEADER) : \
                          (start_is_agreed -> 0 : smaller(log_start[LEADER], requested_start)))
@@ -398,7 +406,7 @@ inline corrupt_record(r) {
   d_step {
     faults_so_far++;
     unreadable[r] = below(from(records[r], kept), 1);
-    stale = stale | (matching & only(r));
+    when(repair_by_truncation, stale = stale | (matching & only(r)));
     printf("%c finds offset %d corrupt\n", name[r], kept)
   }
 }
@@ -415,7 +423,9 @@ proctype replica(byte me) {
           :: diverges(me) ->
             require((readable(me) & ~records[LEADER] & from(acknowledged, requested_start)) == 0, ignore_erasure);
             truncate(me, records[me] & records[LEADER])
-          :: can_copy(me) -> records[me] = records[me] | next_record(me)
+          :: can_copy(me) ->
+            unreadable[me] = unreadable[me] | (next_record(me) & unreadable[LEADER]);
+            records[me] = records[me] | next_record(me)
           :: else -> skip
           fi;
           printf("%c fetches; its log ends at offset %d\n", name[me], log_end(me))
@@ -475,7 +485,7 @@ proctype replica(byte me) {
 /* ---- The comparison of logs (broker/controller/comparison_rule.cc) ---- */
 
 #define is_older(a, b) (is_empty(a) || is_empty(b) || records[a] == records[b] -> \
-                        2 * log_end(a) + (unreadable[a] == 0) < 2 * log_end(b) + (unreadable[b] == 0) : records[a] < records[b])
+                        2 * log_end(a) + !counts_as_damaged(a) < 2 * log_end(b) + !counts_as_damaged(b) : records[a] < records[b])
 #define known_high_watermark(r) (r == informed -> committed_end(r) : log_start[r])
 #define vouched(r) (vouched_from > 0 && (is_empty(r) || records[r] < vouched_from) -> 0 : known_high_watermark(r))
 #define reaches_position(r) (log_end(r) >= alone_offset && (is_empty(r) || records[r] >= alone_log))
@@ -565,7 +575,7 @@ inline compare_logs() {
 
 inline compare_with_and_without_mechanisms() {
   damaged = 0;
-  each(j) { when(has(present, j) && !lead_before_start, apply_agreed_start(j)); when(unreadable[j] != 0, damaged = damaged | only(j)) }
+  each(j) { when(has(present, j) && !lead_before_start, apply_agreed_start(j)); when(counts_as_damaged(j), damaged = damaged | only(j)) }
   k = (no_sole_member_check || no_log_at_position || no_better_outsider || no_disqualification -> 1 : 2);
   for (pass : k .. 2) {
     compare_logs();
@@ -645,12 +655,12 @@ inline recover_after_restore() {
     agreed_start = value;
     printf("the ensemble is restored, and recovers the start %d\n", agreed_start);
     each(j) { when(has(present, j), apply_agreed_start(j)) }
-    lists_loss = has(outdated, LEADER) || unreadable[LEADER] != 0;
+    lists_loss = has(outdated, LEADER) || counts_as_damaged(LEADER);
     candidates = (lists_loss -> present : only(LEADER));
     keep_most_recent();
     chosen = newest;
     isr = only(chosen);
-    each(j) { when(has(present, j) && records[j] == records[chosen] && unreadable[j] == 0 && !no_recovered_isr, isr = isr | only(j)) }
+    each(j) { when(has(present, j) && records[j] == records[chosen] && !counts_as_damaged(j) && !no_recovered_isr, isr = isr | only(j)) }
     unchanged = isr;
     eligible = 0; alone_offset = 0; alone_log = 0;
     informed = NOBODY;

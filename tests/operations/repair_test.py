@@ -1,4 +1,4 @@
-"""A record survives while any replica has it (B44). SYNOD_REPAIR_ROUNDS sets the number of rounds of damage."""
+"""A record survives while any replica has it (B44 to B46). SYNOD_REPAIR_ROUNDS sets the number of rounds of damage."""
 import contextlib
 import itertools
 import json
@@ -28,10 +28,10 @@ def state(site):
     return json.loads(site.synod("get", f"/brokers/topics/{TOPIC}/partitions/0/state").stdout)
 
 
-def start_cluster(site, *options):
+def start_cluster(site, *options, settings=None):
     site.start_ensemble(1)
-    site.start_brokers([1, 2, 3])
-    wait(lambda: "repair.in.place" in site.synod("get", "/synod/features", code=None).stdout, "the feature is in force")
+    site.start_brokers([1, 2, 3], settings)
+    wait(lambda: "record.gaps" in site.synod("get", "/synod/features", code=None).stdout, "the feature is in force")
     site.synod("topic", "create", TOPIC, "--partitions", 1, "--replication-factor", 3, *options)
 
 
@@ -148,25 +148,96 @@ def test_an_altered_record_in_the_active_segment_is_not_printed_and_blocks_no_ne
     assert state(site)["leader"] == leader.id
 
 
-def test_health_says_why_a_new_replica_cannot_copy_a_record_that_no_replica_has(site):
-    start_cluster(site)
-    site.synod("produce", TOPIC, "first")
-    site.synod("produce", TOPIC, "second")
-    leader = site.broker(state(site)["leader"])
-    followers = [broker for broker in site.brokers.values() if broker is not leader]
-    for follower in followers:
-        follower.lose_disk()
-    [segment] = segments(leader)
-    wait(lambda: b"second" in segment.read_bytes(), "the record has reached the segment from the write-ahead log")
-    flip(segment, segment.read_bytes().index(b"first"))
-    for follower in followers:
-        follower.start().wait_ready()
+def health(site, words):
+    return wait(lambda: text if words in (text := site.synod("health", code=None).stdout) else None, f"health says: {words}")
 
-    def health():
-        text = site.synod("health", code=None).stdout
-        return text if "gets KAFKA_STORAGE_ERROR from its leader. In all, 2 replicas do not advance." in text else None
 
-    assert "Wait" not in wait(health, "health names the cause")
+def flip_value(broker, value):
+    """Flips a bit of the last record with this value, once it has reached its segment from the write-ahead log."""
+    path = wait(lambda: next((path for path in reversed(segments(broker)) if value in path.read_bytes()), None), "the record is stored")
+    flip(path, path.read_bytes().rindex(value))
+
+
+def metric(broker, name):
+    return sum(float(line.split()[-1]) for line in broker.page("/metrics").splitlines() if line.startswith(f"synod_broker_log_dir_{name}{{"))
+
+
+def test_a_record_that_no_replica_has_costs_only_itself(site):
+    start_cluster(site, settings={"replica.lag.time.max.ms": 2000})
+    for value in "first", "second", "third":
+        site.synod("produce", TOPIC, value)
+    first, second, third = site.brokers.values()
+    third.stop(signal.SIGTERM)
+    for broker in first, second, third:
+        flip_value(broker, b"second")
+    verified = site.synod("broker", "verify", 1, code=1)
+    assert f"{TOPIC}/0: offsets 1 to 1 are damaged" in verified.stdout
+    assert f"offsets 1 to 1 of {TOPIC}-0; broker 3 may still have them" in health(site, "may still have them")
+    assert "add --force" in site.synod("topic", "accept-gaps", TOPIC, "--execute", code=1).stderr
+    assert site.synod("--json", "loss", "list").stdout == ""
+
+    third.lose_disk()
+    third.start().wait_ready()
+    site.synod("broker", "wait", third.id)
+    site.synod("produce", TOPIC, "fourth")
+    health(site, "no other replica has them")
+    [loss] = map(json.loads, wait(lambda: site.synod("--json", "loss", "list").stdout, "the loss is listed").splitlines())
+    assert [(each["from_offset"], each["end_offset"]) for each in loss["partitions"]] == [(1, 2)]
+    stopped = site.synod("consume", TOPIC, "--until-end", code=None)
+    assert stopped.returncode != 0 and "synod topic accept-gaps" in stopped.stderr and "third" not in stopped.stdout
+
+    assert "would skip the offsets 1 to 1" in site.synod("topic", "accept-gaps", TOPIC).stdout
+    assert "now skip the offsets 1 to 1" in site.synod("topic", "accept-gaps", TOPIC, "--execute").stdout
+    assert site.synod("consume", TOPIC, "--until-end").stdout.split() == ["first", "third", "fourth"]
+    site.synod("topic", "verify", TOPIC)
+    site.synod("loss", "acknowledge", "--all")
+    wait(lambda: site.synod("health", code=None).returncode == 0, "health is ok")
+
+
+def test_the_scrubber_repairs_what_nobody_reads(site):
+    start_cluster(site, "--config", "segment.bytes=2000", settings={"synod.scrub.interval.ms": 2000})
+    for number in range(6):
+        site.synod("produce", TOPIC, f"value-{number}-{'x' * 900}")
+    follower = site.broker(state(site)["leader"] % 3 + 1)
+    wait(lambda: metric(follower, "scrubbed_bytes_total") > 5400, "the scrubber reads the records")
+    wait(lambda: b"value-5" in segments(follower)[-1].read_bytes(), "the follower has all records")
+    expected = b"".join(map(Path.read_bytes, segments(follower)))
+    assert metric(follower, "repairs_total") == 0
+    flip_value(follower, b"value-5")
+    segments(follower)[1].unlink()
+    wait(lambda: b"".join(map(Path.read_bytes, segments(follower))) == expected and metric(follower, "repairs_total") > 0, "it is repaired")
+    assert len(state(site)["isr"]) == 3
+
+
+def test_a_compacted_replica_is_repaired_without_a_deleted_key(site):
+    options = ["cleanup.policy=compact", "segment.bytes=1000", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0.01"]
+    start_cluster(site, *(word for option in options for word in ("--config", option)), settings={"log.cleaner.backoff.ms": 100})
+    ahead, behind, _ = site.brokers.values()
+    behind.stop(signal.SIGTERM)
+    behind.configure(site.coordinators.values(), {"log.cleaner.backoff.ms": 3600000})
+    behind.start().wait_ready()
+    site.synod("broker", "wait", behind.id)
+
+    def write(key, value):
+        site.synod("produce", TOPIC, "--key", key, value or "--null")
+
+    for key, value in ("gone", "old-value"), ("kept", "kept-value"), ("gone", None):
+        write(key, value)
+    numbers = itertools.count()
+
+    def is_purged():
+        write("filler", f"{next(numbers)}-{'x' * 900}")
+        return not any(b"gone" in path.read_bytes() for path in segments(ahead))
+
+    wait(is_purged, "the first broker removes the tombstone")
+    site.broker(3).stop(signal.SIGTERM)
+    ahead.stop(signal.SIGTERM)
+    segments(ahead)[0].unlink()
+    assert any(b"old-value" in path.read_bytes() for path in segments(behind))
+    ahead.start().wait_ready()
+    site.synod("broker", "verify", ahead.id)
+    stored = b"".join(map(Path.read_bytes, segments(ahead)))
+    assert b"kept-value" in stored and b"old-value" not in stored
 
 
 if __name__ == "__main__":

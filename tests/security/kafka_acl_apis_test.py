@@ -70,6 +70,8 @@ def cases(topic_id):
         ("WriteTxnMarkers", markers, ["ClusterAction Cluster"], {"or": "Alter Cluster"}),
         ("TransactionSteps", {}, ["ClusterAction Cluster"]),
         ("ReadRange", {}, ["ClusterAction Cluster"]),
+        ("VerifyReplicas", {}, ["Alter Cluster"]),
+        ("AcceptGaps", {}, ["Alter Cluster"]),
         ("DescribeProducers", {"topics": offsets}, ["Read Topic t"]),
         ("DescribeTransactions", {"transactional_ids": ["x"]}, ["Describe TransactionalId x"]),
         ("FindCoordinator", {"key": "g", "coordinator_keys": ["g"]}, ["Describe Group g"]),

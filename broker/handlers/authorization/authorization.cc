@@ -113,6 +113,8 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::DeleteAclsRequest>(),
     RuleOf<protocol::AlterClientQuotasRequest>(),
     RuleOf<protocol::AlterUserScramCredentialsRequest>(),
+    ClusterRow<protocol::VerifyReplicasRequest, AclOperation::kAlter>(),
+    ClusterRow<protocol::AcceptGapsRequest, AclOperation::kAlter>(),
     ClusterRow<protocol::DescribeLogDirsRequest, AclOperation::kDescribe>(),
     ClusterRow<protocol::ListPartitionReassignmentsRequest, AclOperation::kDescribe>(),
     ClusterRow<protocol::DescribeAclsRequest, AclOperation::kDescribe>(),

@@ -5,6 +5,7 @@
 
 #include "broker/access/authorizer.h"
 #include "broker/handlers/records/read_replica.h"
+#include "broker/replication/log_damage.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -256,8 +257,8 @@ void FetchSession::Accept(Entry* entry) {
     entry->error = ErrorCode::kNotLeaderOrFollower;
     return;
   }
-  if (beyond && (for_follower() ? log.damaged_from() >= 0 && entry->partition->leadership()->CanResign()
-                                : log.damaged_end() > log.end_offset())) {
+  if (beyond && (for_follower() ? entry->partition->damage().from() >= 0 && entry->partition->leadership()->CanResign()
+                                : log.end_in_doubt())) {
     // The damage may be what makes this log shorter, so nobody truncates or resets a position on its word.
     entry->diverging = {};
     entry->error = ErrorCode::kKafkaStorageError;

@@ -8,6 +8,7 @@
 #include "broker/handlers/records/fetch_session.h"
 #include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/replication/log_damage.h"
 #include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
@@ -123,7 +124,11 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
     } else if (absl::IsUnavailable(read.status())) {
       Load(*entry->partition);
     } else {
-      entry->error = ErrorCode::kKafkaStorageError;
+      const replication::ReplicaRepair& repair = entry->partition->damage().repair();
+      const auto gap = absl::IsDataLoss(read.status()) ? repair.GapAt(entry->wish.fetch_offset) : std::nullopt;
+      // Clients retry a storage error in silence, and pass the other one on to the application.
+      const bool lost = !for_follower() && gap.has_value() && repair.IsLost(*gap);
+      entry->error = lost ? ErrorCode::kCorruptMessage : ErrorCode::kKafkaStorageError;
       if (!absl::IsDataLoss(read.status()))
         SLOG_ERROR_LIMITED("{}: cannot read the log for a fetch: {}", entry->partition->name().ToString(),
                            std::string(read.status().message()));
@@ -169,7 +174,11 @@ absl::StatusOr<size_t> FetchSession::ReadRecords(const Entry& entry, size_t max_
       return answer->records->size();
     }
   }
-  return log->Read(offset, LimitOf(entry), max_bytes, at_least_one, records_.get());
+  absl::StatusOr<size_t> read = log->Read(offset, LimitOf(entry), max_bytes, at_least_one, records_.get());
+  if (!absl::IsDataLoss(read.status()) || reader_.kind != Reader::Kind::kFollower) return read;
+  const std::string placeholder = entry.partition->damage().repair().PlaceholderAt(offset);
+  records_->append(placeholder);
+  return placeholder.empty() ? read : placeholder.size();
 }
 
 void FetchSession::Hint(const Entry& entry, Answer* answer, protocol::FetchResponse* response) const {

@@ -10,9 +10,10 @@
 
 namespace synod::broker::handlers {
 
-// Loop thread only. The errors:
-// - OFFSET_OUT_OF_RANGE: this replica does not have those batches, or has compacted them.
+// Loop thread only. With an error, `to_offset` says how far the replica lacks the batches, if it does:
+// - OFFSET_OUT_OF_RANGE: they are outside its log.
 // - KAFKA_STORAGE_ERROR: it has lost them too, or cannot read them now.
+// - OFFSET_NOT_AVAILABLE: it must first compact its log as far as the asker has.
 // An empty range only makes it verify the checksums of what it serves from now on.
 class ReadRange {
  public:

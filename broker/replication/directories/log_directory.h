@@ -62,6 +62,12 @@ class LogDirectory {
     bool all_opened = false;             // every log has been opened since
   };
 
+  // Of its replicas, since the broker started (B44).
+  struct Repairs {
+    uint64_t count = 0;  // rounds that replaced damaged records
+    uint64_t bytes = 0;  // fetched for them
+  };
+
   // `count`: how many directories the broker has.
   LogDirectory(Parts parts, log::Volume volume, size_t count);
   LogDirectory(const LogDirectory&) = delete;
@@ -105,6 +111,7 @@ class LogDirectory {
   const cluster::ClusterImage& image() const { return *parts_.image; }
   cluster::LossSink* losses() const { return parts_.losses; }
   Executor* loop() const { return parts_.loop; }
+  Repairs* repairs() { return &repairs_; }
   Contents* contents() { return &contents_; }
   log::LogFiles* log_files() { return &log_files_; }
   storage::FileSystem* files() { return log_files_.loop_file_system(); }
@@ -131,6 +138,7 @@ class LogDirectory {
   std::unique_ptr<ReplicaJournal> journal_;
   Quarantine quarantine_;
   Contents contents_;
+  Repairs repairs_;
   absl::Status failure_;
   uint64_t failures_ = 0;
   bool draining_ = false;  // the worker may still change files of the closed logs

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replication/log_damage.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
@@ -49,7 +50,19 @@ cluster::DiskReport OfflineReplicas::Report() const {
   parts_.hosted->ForEach([&report](const Partition* partition) {
     if (partition->directory()->slow()) report.slow[partition->topic_id()].insert(partition->name().partition);
   });
+  report.gaps = gaps_;
   return report;
+}
+
+void OfflineReplicas::CheckDamage() {
+  cluster::DiskReport::Gaps found;
+  parts_.hosted->ForEach([&found](const Partition* partition) {
+    if (partition->log()->damage().empty()) return;
+    const std::vector<Gap> gaps = partition->damage().repair().Gaps();
+    if (gaps.empty() || ++found.replicas > 1) return;
+    found = {1, partition->name(), gaps.front().range.from, gaps.front().range.to, gaps.front().unheard};
+  });
+  if (std::exchange(gaps_, found) != found) ReportSoon();
 }
 
 void OfflineReplicas::ReportSoon() {

@@ -56,6 +56,8 @@ class OfflineReplicas {
   const std::map<TopicPartition, TopicId>& all() const { return offline_; }
 
   cluster::DiskReport Report() const;
+  // Call every second: reports if the gaps have changed.
+  void CheckDamage();
   // Calls `on_report` in a moment, once for many changes.
   void ReportSoon();
 
@@ -66,6 +68,7 @@ class OfflineReplicas {
   std::map<TopicPartition, Closed> closed_;
   std::map<TopicPartition, TopicId> offline_;
   std::set<TopicPartition> suspects_;
+  cluster::DiskReport::Gaps gaps_;
   bool report_due_ = false;
   TaskScope scope_;
 };

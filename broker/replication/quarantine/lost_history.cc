@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/recovery_codec.h"
+#include "broker/replication/log_damage.h"
 #include "coordinator/base/check.h"
 
 namespace synod::broker::replication {
@@ -89,7 +90,9 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     partition->OnCandidate();
     report->last_epoch = partition->log()->last_epoch();
     report->end_offset = partition->log()->end_offset();
-    report->damaged = partition->log()->damaged_from() >= 0;
+    // A log that is repaired in place has every record, as long as any replica has it.
+    report->damaged = partition->damage().repair().IsInForce() ? partition->log()->end_in_doubt()
+                                                               : partition->log()->damaged_from() >= 0;
     report->high_watermark = partition->high_watermark();
     report->start_offset = partition->log()->start_offset();
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());

@@ -148,6 +148,7 @@ void AddBroker(CLI::App& app, Environment& env, Run& run) {
   AddDrain(*group, env, run);
   AddMaintenanceVerb(*group, env, run);
   AddDisksVerb(*group, env, run);
+  AddVerifyBrokerVerb(*group, env, run);
   AddConfigVerb(*group, env, run);
 }
 

@@ -22,14 +22,17 @@ void AddConsume(CLI::App& app, Environment& env, Run& run);      // consume_comm
 
 // The verbs quarantine, adopt and purge of `topic`; quarantine_commands.cc.
 void AddQuarantineVerbs(CLI::App& topic, Environment& env, Run& run);
-void AddPartitionVerbs(CLI::App& topic, Environment& env, Run& run);  // partition_commands.cc
+void AddPartitionVerbs(CLI::App& topic, Environment& env, Run& run);   // partition_commands.cc
+void AddVerifyTopicVerb(CLI::App& topic, Environment& env, Run& run);  // verify_command.cc
+void AddAcceptGapsVerb(CLI::App& topic, Environment& env, Run& run);   // accept_gaps_command.cc
 void AddRecoverVerb(CLI::App& topic, Environment& env, Run& run);
 void AddTopicBackupVerb(CLI::App& topic, Environment& env, Run& run);   // backup/backup_command.cc
 void AddTopicRestoreVerb(CLI::App& topic, Environment& env, Run& run);  // backup/restore_command.cc
 
 // Verbs of `broker`.
-void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run);  // maintenance_command.cc
-void AddConfigVerb(CLI::App& broker, Environment& env, Run& run);       // broker_config_command.cc
-void AddDisksVerb(CLI::App& broker, Environment& env, Run& run);        // disks_command.cc
+void AddMaintenanceVerb(CLI::App& broker, Environment& env, Run& run);   // maintenance_command.cc
+void AddConfigVerb(CLI::App& broker, Environment& env, Run& run);        // broker_config_command.cc
+void AddDisksVerb(CLI::App& broker, Environment& env, Run& run);         // disks_command.cc
+void AddVerifyBrokerVerb(CLI::App& broker, Environment& env, Run& run);  // verify_command.cc
 
 }  // namespace synod::cli

@@ -46,10 +46,11 @@ absl::Status ConsumerRefusal(rd_kafka_resp_err_t error, const ConsumeOptions& o)
     case RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED:
       return denied(group);
     case RD_KAFKA_RESP_ERR__BAD_MSG:
-      return absl::DataLossError(
-          absl::StrCat(topic,
-                       " has a record whose checksum does not match; restart the partition's leader, which then "
-                       "finds and repairs it, and run this again"));
+      return absl::DataLossError(absl::StrCat(
+          topic, " has a record whose checksum does not match; `synod topic verify ", o.topic, "` repairs it"));
+    case RD_KAFKA_RESP_ERR_INVALID_MSG:
+      return absl::DataLossError(absl::StrCat(
+          topic, " has lost the next records on every replica; see `synod topic accept-gaps ", o.topic, "`"));
     case RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND:
     case RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL:
       return absl::FailedPreconditionError(absl::StrCat(KafkaStatus(error, group).message(),

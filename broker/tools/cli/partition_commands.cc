@@ -10,6 +10,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/election_preview.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/named_partitions.h"
 #include "broker/tools/client/partitions.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
@@ -22,37 +23,6 @@ struct PartitionOptions {
   std::string before;
   bool execute = false, unclean = false, force = false, dry_run = false;
 };
-
-// Sorted. FailedPrecondition: one does not exist.
-absl::StatusOr<std::vector<TopicPartition>> NamedPartitions(BrokerConnections& brokers,
-                                                            const std::vector<std::string>& texts) {
-  std::set<TopicPartition> named;
-  for (const std::string& text : texts) {
-    SYNOD_ASSIGN_OR_RETURN(const TopicChoice choice, ParseTopicChoice(text));
-    const absl::StatusOr<kafka::Topic> topic = brokers.Topic(choice.topic);
-    if (absl::IsNotFound(topic.status()))
-      return absl::FailedPreconditionError("topic " + choice.topic +
-                                           " does not exist; `synod topic list` lists the topics");
-    SYNOD_RETURN_IF_ERROR(topic.status());
-    for (const int32_t id : choice.partitions) {
-      if (!topic->partitions.contains(id)) {
-        return absl::FailedPreconditionError(
-            absl::StrCat(choice.topic, " has no partition ", id, "; `synod topic describe` lists its partitions"));
-      }
-    }
-    for (const auto& [id, partition] : topic->partitions) {
-      if (choice.partitions.empty() || choice.partitions.contains(id)) named.insert({choice.topic, id});
-    }
-  }
-  return std::vector(named.begin(), named.end());
-}
-
-std::string MalformedChoice(const std::vector<std::string>& texts) {
-  for (const std::string& text : texts) {
-    if (!ParseTopicChoice(text).ok()) return "\"" + text + "\" must be TOPIC, or TOPIC:0,2 for some partitions";
-  }
-  return "";
-}
 
 // The new first offset of each partition.
 absl::StatusOr<Offsets> PlanDeletion(const std::vector<TopicPartition>& partitions,

@@ -246,6 +246,7 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadBrokers(const std::string
     auto info = broker::cluster::DecodeBroker(cluster.registrations[id], broker::BrokerId(id), entry.stat->czxid);
     if (!info.ok()) continue;
     cluster.health.conditions[id].directories = info->disks.directories;
+    cluster.health.conditions[id].gaps = info->disks.gaps;
     cluster.health.conditions[id].expiry = info->expiry;
     cluster.brokers[broker::BrokerId(id)] = *std::move(info);
   }

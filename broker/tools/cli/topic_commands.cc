@@ -340,6 +340,8 @@ void AddTopic(CLI::App& app, Environment& env, Run& run) {
   remove->add_flag("-f,--force", removed->force, "Do not ask for confirmation on a terminal");
   AddRebalance(*group, env, run);
   AddPartitionVerbs(*group, env, run);
+  AddVerifyTopicVerb(*group, env, run);
+  AddAcceptGapsVerb(*group, env, run);
   AddQuarantineVerbs(*group, env, run);
   AddTopicBackupVerb(*group, env, run);
   AddTopicRestoreVerb(*group, env, run);

@@ -35,9 +35,12 @@ class PreparedCall {
   // FailedPrecondition: the broker serves no usable version. Nothing has been sent then, and the connection is usable.
   static absl::StatusOr<PreparedCall> For(KafkaConnection& connection, const Request& request) {
     PreparedCall call(&connection);
-    if (Request::kKey != broker::protocol::ApiKey::kApiVersions || UsableVersions(request).newest > 0) {
-      SYNOD_ASSIGN_OR_RETURN(call.version_, connection.ChooseVersion(static_cast<int16_t>(Request::kKey),
-                                                                     Request::kName, UsableVersions(request)));
+    // Synod's own requests are not announced. A broker that does not know one closes the connection.
+    if constexpr (Request::kKey < broker::protocol::ApiKey::kTransactionSteps) {
+      if (Request::kKey != broker::protocol::ApiKey::kApiVersions || UsableVersions(request).newest > 0) {
+        SYNOD_ASSIGN_OR_RETURN(call.version_, connection.ChooseVersion(static_cast<int16_t>(Request::kKey),
+                                                                       Request::kName, UsableVersions(request)));
+      }
     }
     broker::protocol::AppendRequest(request, call.version_, /*correlation_id=*/1, "synod", &call.bytes_);
     return call;

@@ -168,6 +168,36 @@ void AddHealthWarning(const std::string& summary, const std::string& advice, Hea
   }
 }
 
+// It names one range, preferably one that an absent replica may have.
+void AddGapWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  constexpr size_t kMaxTopicShown = 249;
+  const broker::cluster::DiskReport::Gaps* named = nullptr;
+  int32_t holder = 0;
+  int64_t replicas = 0;
+  for (const auto& [id, condition] : cluster.conditions) {
+    replicas += condition.gaps.replicas;
+    if (condition.gaps.replicas == 0 ||
+        (named != nullptr && (!named->unheard.empty() || condition.gaps.unheard.empty())))
+      continue;
+    named = &condition.gaps;
+    holder = id;
+  }
+  if (named == nullptr) return;
+  std::set<int32_t> unheard;
+  for (const broker::BrokerId id : named->unheard) unheard.insert(id.value());
+  const std::string topic = Printable(named->partition.topic.substr(0, kMaxTopicShown));
+  std::string summary =
+      absl::StrCat("Broker ", holder, " cannot read the offsets ", named->from_offset, " to ", named->end_offset - 1,
+                   " of ", topic, "-", named->partition.partition, "; ",
+                   unheard.empty() ? "no other replica has them." : BrokerNames(unheard) + " may still have them.");
+  if (replicas > 1) absl::StrAppend(&summary, " In all, ", replicas, " replicas have such gaps.");
+  AddHealthWarning(summary,
+                   unheard.empty() ? absl::StrCat("See `synod topic accept-gaps ", topic, "`.")
+                                   : absl::StrCat("Keep the disks of ", BrokerNames(unheard),
+                                                  ": the records are repaired from there."),
+                   verdict);
+}
+
 void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
   if (const std::string summary = LossSummary(cluster); !summary.empty())
     AddHealthWarning(summary, "Run `synod loss list`, and see docs/runbooks.md#data-loss.", verdict);
@@ -345,6 +375,7 @@ HealthVerdict ClusterHealth::Assess() const {
   HealthVerdict verdict = AssessReplicas();
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
+  AddGapWarning(*this, &verdict);
   AddLinkState(*this, &verdict);
   AddUnfinishedRestores(*this, &verdict);
   AddExpiryWarnings(*this, &verdict);

@@ -34,6 +34,7 @@ struct BrokerCondition {
   bool maintenance = false;
   std::map<std::string, std::string> directories = {};  // by path, those that are "slow", "full" or "offline"
   broker::cluster::ExpiryReport expiry = {};
+  broker::cluster::DiskReport::Gaps gaps = {};
 };
 using BrokerConditions = std::map<int32_t, BrokerCondition>;
 
@@ -62,8 +63,9 @@ struct ClusterHealth {
   std::set<int32_t> Down() const;
   // The known brokers that are not online and have none, such as one that was drained. They are no fault.
   std::set<int32_t> Stopped() const;
-  // Names the worst problem, then a faulty log directory, the links, unfinished restores, the losses, the brokers in
-  // maintenance, the topics with one replica, which are no fault, and share groups that are stalled or dropped records.
+  // Names the worst problem, then a faulty log directory, unreadable records, the links, unfinished restores, the
+  // losses, the brokers in maintenance, the topics with one replica, which are no fault, and share groups that are
+  // stalled or dropped records.
   HealthVerdict Assess() const;
 
   std::set<int32_t> online;

@@ -23,6 +23,8 @@ absl::StatusOr<LogDirUsage> DescribeLogDirs(KafkaConnection& connection) {
     LogDir& directory = usage.directories.emplace_back(LogDir{result.log_dir, result.usable_bytes, result.total_bytes});
     directory.offline = result.error_code != 0;
     directory.cordoned = result.is_cordoned;
+    directory.scrub_age_ms = result.scrub_age_ms;
+    directory.repairs = result.repairs;
     for (const auto& topic : result.topics) {
       for (const auto& partition : topic.partitions) {
         ReplicaSizes& sizes = partition.is_future_key ? directory.incoming : directory.replicas;

@@ -25,6 +25,8 @@ struct LogDir {
   ReplicaSizes replicas = {};
   ReplicaSizes incoming = {};  // Kafka's future replicas: unfinished copies from the broker's other directories
   bool offline = false, cordoned = false;
+  int64_t scrub_age_ms = -1;  // -1: no pass has ended
+  int64_t repairs = 0;
 };
 
 struct LogDirUsage {

@@ -116,7 +116,8 @@ std::shared_ptr<const Sizes> Cluster::GetSizes(const Metadata& metadata, std::ch
         int64_t bytes = 0;
         for (const auto& [partition, size] : directory.replicas) bytes += size;
         sizes.directories[id].push_back({directory.path, directory.free_bytes, directory.total_bytes,
-                                         std::ssize(directory.replicas), bytes, directory.offline});
+                                         std::ssize(directory.replicas), bytes, directory.offline,
+                                         directory.scrub_age_ms, directory.repairs});
         replicas.merge(directory.replicas);
       }
     }

@@ -22,6 +22,7 @@ struct LogDirSummary {
   int64_t free_bytes = -1, total_bytes = -1;  // -1: unknown
   int64_t replicas = 0, size_bytes = 0;
   bool offline = false;
+  int64_t scrub_age_ms = -1, repairs = 0;
 };
 
 struct Sizes {

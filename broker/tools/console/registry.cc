@@ -94,6 +94,7 @@ kafka::BrokerConditions Registry::Conditions(const Metadata& metadata) const {
     for (const broker::cluster::Endpoint& endpoint : stored->endpoints) {
       if (AddressOf(endpoint) != metadata.brokers.at(id).address) continue;
       conditions[id].directories = stored->disks.directories;
+      conditions[id].gaps = stored->disks.gaps;
       conditions[id].expiry = stored->expiry;
       return;
     }

@@ -119,6 +119,8 @@ constexpr std::pair<std::string_view, const char*> kBrokerKeyDescriptions[] = {
     {"synod.messages.format", "The format of the broker's own log: text or json."},
     {"synod.messages.level", "The level of the broker's own log."},
     {"synod.offset.commit.interval.ms", "Offset commits within this interval are written together."},
+    {"synod.scrub.interval.ms", "How often the broker verifies all records on its disks; 0 means only on request."},
+    {"synod.scrub.max.bytes.per.second", "The highest rate at which the broker verifies one log directory."},
     {"synod.transaction.refuse.late.end", "Whether a late EndTxn of the older transaction protocol is refused."},
     {"synod.zookeeper.auth.file", "The file with the broker's credentials for the ensemble."},
     {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "How often transactional IDs expire."},

@@ -96,7 +96,9 @@ Json LogDirsJson(const Sizes& sizes, const kafka::BrokerConditions& conditions, 
                     {"replicas", directory.replicas},
                     {"size_bytes", directory.size_bytes},
                     {"free_bytes", NullIfNegative(directory.free_bytes)},
-                    {"total_bytes", NullIfNegative(directory.total_bytes)}});
+                    {"total_bytes", NullIfNegative(directory.total_bytes)},
+                    {"scrub_age_ms", NullIfNegative(directory.scrub_age_ms)},
+                    {"repairs", directory.repairs}});
   }
   return list;
 }

@@ -910,7 +910,7 @@ components:
         log_dirs: {type: array, items: {$ref: "#/components/schemas/LogDir"}, description: Empty if the broker did not tell}
     LogDir:
       type: object
-      required: [path, state, replicas, size_bytes, free_bytes, total_bytes]
+      required: [path, state, replicas, size_bytes, free_bytes, total_bytes, scrub_age_ms, repairs]
       properties:
         path: {type: string}
         state: {type: string, enum: [online, slow, offline]}
@@ -918,6 +918,8 @@ components:
         size_bytes: {type: integer}
         free_bytes: {type: [integer, "null"]}
         total_bytes: {type: [integer, "null"]}
+        scrub_age_ms: {type: [integer, "null"], description: Since the scrubber's last full pass; null before the first}
+        repairs: {type: integer, description: Of damaged records since the broker started}
     Topics:
       type: object
       required: [topics]

@@ -13,7 +13,7 @@ WITHOUT_TOPICS = {
     "ListConfigResources", "ListGroups", "ListTransactions", "SaslAuthenticate", "SaslHandshake", "ShareGroupDescribe", "SyncGroup",
     "UnregisterBroker"}
 # An ACL's resource need not exist, and brokers send steps only for partitions that a transaction has added.
-WITHOUT_LOOKUP = {"CreateAcls", "DeleteAcls", "DescribeAcls", "TransactionSteps", "ReadRange"}
+WITHOUT_LOOKUP = {"CreateAcls", "DeleteAcls", "DescribeAcls", "TransactionSteps", "ReadRange", "VerifyReplicas", "AcceptGaps"}
 
 
 def cases(broker):

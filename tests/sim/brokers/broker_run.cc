@@ -12,6 +12,7 @@
 #include "broker/cluster/features.h"
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/cluster_outage.h"
+#include "tests/sim/brokers/damage_rounds.h"
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
 #include "tests/sim/brokers/groups/workload.h"
@@ -39,33 +40,6 @@ constexpr absl::Duration kSettlePhase = absl::Seconds(60);
 constexpr int kMembers = 3;
 constexpr NodeNumber kFirstClient = 100;
 
-broker::BrokerOptions Options(Random* random) {
-  broker::BrokerOptions options;
-  options.topic_defaults = {{"segment.bytes", absl::StrCat(random->Between(2000, 60000))},
-                            {"index.interval.bytes", "512"}};
-  options.leader_rebalance_interval = absl::Seconds(3);
-  options.replica_lag_time_max = absl::Milliseconds(random->Between(800, 3000));
-  options.replica_fetch_wait_max = absl::Milliseconds(300);
-  options.replica_fetch_max_bytes = static_cast<int32_t>(random->Between(1000, 100000));
-  options.group_initial_rebalance_delay = absl::Milliseconds(100);
-  options.group_session_timeout_min = absl::Seconds(1);
-  options.retention_check_interval = absl::Milliseconds(random->Between(200, 1000));
-  if (random->OneIn(4)) options.features_held_back = {std::string(broker::cluster::kPurgedOffsetFeature)};
-  options.high_watermark_checkpoint_interval = absl::Seconds(1);
-  options.transaction_sweep_interval = absl::Milliseconds(random->Between(200, 1500));
-  if (random->OneIn(4)) options.transactional_id_expiration = absl::Seconds(1);
-  options.consumer_groups.session_timeout = {absl::Seconds(2), absl::Seconds(2), absl::Seconds(2)};
-  options.consumer_groups.heartbeat_interval = {absl::Milliseconds(200), absl::Milliseconds(200), absl::Seconds(1)};
-  options.consumer_groups.assignment_interval.value = absl::Milliseconds(random->Below(3) * 150);
-  options.rack_aware_fetch = random->OneIn(2);
-  options.log_dir_slow = absl::Milliseconds(random->Between(300, 800));
-  if (random->OneIn(10)) options.features_held_back.emplace_back(broker::cluster::kLogDirsFeature);
-  options.fetch_session_slots = static_cast<int32_t>(random->Between(2, 16));
-  options.fetch_session_partitions = static_cast<int32_t>(random->Between(2, 20));
-  options.fetch_session_eviction_age = absl::Milliseconds(random->Between(200, 1500));
-  return options;
-}
-
 class Cluster {
  public:
   Cluster(const RunOptions& options, bool hide_restores, bool linked = false)
@@ -85,7 +59,7 @@ class Cluster {
       faults_.AddRestores(restores_.get());
       losses_.ExpectRestores(std::bind_front(&Restores::HasGivenUp, restores_.get()));
     }
-    broker::BrokerOptions common = Options(&random_);
+    broker::BrokerOptions common = RandomBrokerOptions(&random_);
     if (options.seed % 7 == 0) common.features_held_back.emplace_back(broker::cluster::kLogComparisonFeature);
     if (mixed_) common.features_held_back.emplace_back(broker::cluster::kAgreedStartFeature);
     if (options.seed % 5 == 0) common.features_held_back.emplace_back(broker::cluster::kRepairFeature);
@@ -171,10 +145,14 @@ class Cluster {
     if (!shares_.empty()) shares_[random_.Below(shares_.size())].ResetLater();
     for (const auto& producer : producers_) producer->Start();
     for (const auto& member : members_) member->Start();
-    admin_->Start();
     if (trimmed_ != nullptr) trimmed_->Start();
     groups_->Start();
     if (loop_.ok()) transactions_->Start();
+    if (DamagesAllReplicas()) {
+      loop_.StepUntil(absl::Milliseconds(random_.Between(1000, 3000)), nullptr);
+      DamageAllReplicas();
+    }
+    admin_->Start();
     if (tenant_ != nullptr) tenant_->Start();
     if (restores_ != nullptr) restores_->BackUp();
     // The first backup has no transactions.
@@ -275,6 +253,7 @@ class Cluster {
     const auto quiet = [this] { return WhyNotQuiet().empty(); };
     loop_.StepUntil(kSettlePhase, quiet);
     // A power cut can take the replicas of followers that never synced. No acknowledged record may be lost by this.
+    if (loop_.ok() && !quiet() && damage_.AcceptListedGaps()) loop_.StepUntil(kSettlePhase, quiet);
     while (loop_.ok() && !quiet()) {
       const std::optional<TopicPartition> given_up = faults_.GiveUpCorruptLastCopy();
       if (!given_up.has_value()) return loop_.Fail("not quiet long after the faults ended: " + WhyNotQuiet());
@@ -284,7 +263,10 @@ class Cluster {
     }
     if (loop_.ok() && options_.seed % 5 == 2 && !mixed_ && outage_ == nullptr && second_site_ == nullptr)
       MisconfigureOneBroker();
-    if (loop_.ok() && options_.seed % 5 == 4 && outage_ == nullptr && second_site_ == nullptr) DamageAllReplicas();
+    if (DamagesAllReplicas()) {
+      DamageAllReplicas();
+      loop_.Await(kSettlePhase, "not quiet after damage in all replicas", [this] { return WhyNotQuiet(); });
+    }
     if (loop_.ok()) judge_.JudgeLogs();
     for (ShareWorkload& group : shares_) group.Finish();
     if (restores_ != nullptr) loop_.Fail(restores_->WrongRollbackReports());
@@ -295,6 +277,7 @@ class Cluster {
     if (loop_.ok() && second_site_ != nullptr) second_site_->Finish();
     if (restores_ == nullptr && second_site_ == nullptr && (outage_ == nullptr || !outage_->has_absent()))
       RemoveTopic();
+    if (loop_.ok() && DamagesAllReplicas()) damage_.LoseBatchEverywhere({kLedgerTopic, 0});
   }
 
   // B43. For a time it is the only one that runs.
@@ -311,19 +294,12 @@ class Cluster {
     loop_.Await(kSettlePhase, "not quiet after a restart with a wrong setting", [this] { return WhyNotQuiet(); });
   }
 
-  // B44. Every record keeps an intact copy. Where three replicas have lost parts, one may also lose whole segments.
+  bool DamagesAllReplicas() const { return options_.seed % 5 == 4 && outage_ == nullptr && second_site_ == nullptr; }
+
   void DamageAllReplicas() {
-    for (const auto& each : brokers_) each->Crash(CrashKind::kKeepAll);
-    for (const TopicPartition& partition : steady_) {
-      const std::vector<broker::BrokerId> replicas = judge_.ReplicasOf(partition);
-      const int64_t first = replicas.size() < 3 ? 1 : 0, shares = first + std::ssize(replicas);
-      for (int64_t share = first; share < shares; ++share) {
-        counts_["faults in all replicas at once"] +=
-            parts_.broker(replicas[static_cast<size_t>(share - first)]).DamageShare(partition, share, shares);
-      }
-    }
-    for (const auto& each : brokers_) each->Start();
-    loop_.Await(kSettlePhase, "not quiet after damage in all replicas", [this] { return WhyNotQuiet(); });
+    std::vector<TopicPartition> partitions = steady_;
+    for (const char* const topic : {"table", kLedgerTopic, kBalancesTopic}) partitions.push_back({topic, 0});
+    if (loop_.ok()) damage_.DamageAllReplicas(partitions);
   }
 
   void RemoveTopic() {
@@ -455,6 +431,7 @@ class Cluster {
   const RunParts parts_{&world_, &loop_, &network_, below_.get(), &brokers_, &judge_, &truth_, &counts_};
   ClusterFacts facts_{parts_};
   LossChecker losses_{parts_, &facts_};
+  DamageRounds damage_{parts_, &losses_};
   TopicRemovals removals_{parts_, &random_};
   FaultPlan plan_;
   BrokerFaults faults_;

@@ -96,7 +96,8 @@ TEST(BrokerSeeds, KeepEveryPromiseUnderFaultsAndComeToRest) {
   }
   for (const std::string must :
        {"absent brokers", "partitions that served without a minority", "wrong clocks", "deletions of records answered",
-        "logs shortened by retention", "logs shortened by age", "faults in all replicas at once"}) {
+        "logs shortened by retention", "logs shortened by age", "faults in all replicas at once",
+        "faults in compacted replicas at once", "moves of damaged replicas", "gaps accepted"}) {
     EXPECT_GT(total[must], 0u) << must;
   }
   for (const std::string must :

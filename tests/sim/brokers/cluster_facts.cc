@@ -90,7 +90,7 @@ bool ClusterFacts::HasRecentCopy(BrokerId id) const {
 bool ClusterFacts::MayLoseAcknowledgedRecords(const TopicPartition& partition) const {
   const bool one_copy_suffices = parts_.judge->MinInSync(partition) == 1;
   return forced(partition) || std::ranges::any_of(parts_.judge->ReplicasOf(partition), [&](BrokerId id) {
-           return HasRecentCopy(id) || tail_rotted(id) || (one_copy_suffices && parts_.broker(id).tampered());
+           return HasRecentCopy(id) || (one_copy_suffices && parts_.broker(id).tampered());
          });
 }
 

@@ -24,9 +24,6 @@ class ClusterFacts {
   // `recent`: the copy was taken so shortly before the stop that it may go unrecognized (B40).
   void OnOutdated(int id, bool recent) { outdated_[id] = recent; }
   bool MustBeRecognized(broker::BrokerId id) const { return outdated_.contains(id.value()) && !HasRecentCopy(id); }
-  // A flipped bit after the checkpoint looks like a torn write. The log is cut there, and then passes for complete.
-  void OnTailRotted(int id) { tail_rotted_.insert(id); }
-  bool tail_rotted(broker::BrokerId id) const { return tail_rotted_.contains(id.value()); }
   // An operator or the topic's settings allow an unclean election.
   void Force(const TopicPartition& partition) { forced_.insert(partition); }
   bool forced(const TopicPartition& partition) const { return forced_.contains(partition); }
@@ -71,7 +68,6 @@ class ClusterFacts {
   std::map<TopicPartition, Tracked> partitions_;
   std::map<int, Registered> registered_;
   std::map<int, bool> outdated_;
-  std::set<int> tail_rotted_;
   std::set<TopicPartition> forced_;
 };
 

@@ -46,7 +46,6 @@ void ElectionChecker::SeeElection(const TopicPartition& partition, const StateJu
     ReplicaFacts& replica = facts.replicas[i];
     const Partition* const open = parts_.broker(ids[i]).Find(partition);
     const bool damaged = open != nullptr && open->log()->damaged_from() >= 0;
-    if (facts_.tail_rotted(ids[i]) && !damaged) replica.disk = ReplicaFacts::Disk::kOutdated;
     // One that has just registered need not have been considered, but its outdated log may have been.
     const bool considered = ids[i] == state.leader || facts_.RegisteredFor(ids[i]) > kElectionInFlight;
     replica.running = considered || (open != nullptr && replica.disk != ReplicaFacts::Disk::kIntact);

@@ -34,6 +34,8 @@ class LossChecker {
     given_up_ = std::move(given_up);
   }
   void ExpectOnlyAcksAll() { only_acks_all_ = true; }
+  // Every replica is about to lose the same records.
+  void ExpectLoss(const broker::TopicPartition& partition) { exposed_.insert(partition); }
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.
   std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;

@@ -45,6 +45,7 @@ class LossRun {
     common.high_watermark_checkpoint_interval = absl::Milliseconds(random_.Between(200, 5000));
     common.absent_replica_wait =
         random_.OneIn(5) ? absl::InfiniteDuration() : absl::Milliseconds(random_.Between(1000, 3000));
+    common.scrub_interval = absl::Seconds(5);
     common.share_groups = SimulatedShareOptions(options.seed);
     facts_.set_absent_wait(common.absent_replica_wait);
     facts_.Force({kUncleanTopic, 0});
@@ -189,7 +190,6 @@ class LossRun {
         if (state.isr.size() > 1 || judge_.MinInSync(partition) > 1)
           victim.FlipHeaderBit(partition, /*checkpointed=*/false);
       }
-      facts_.OnTailRotted(victim.id());
       rotted_ = true;
     } else if (kind == 6) {
       Note("logs without their first segments", victim);

@@ -33,6 +33,9 @@ struct RunParts {
 // manners.
 std::unique_ptr<EnsembleBelow> MakeBelow(uint64_t seed, World* world);
 
+// With short times and small limits, so that a run meets them.
+broker::BrokerOptions RandomBrokerOptions(Random* random);
+
 // Fails the run if a checker has found something.
 void FailOnViolation(const RunParts& parts);
 

@@ -73,15 +73,20 @@ class SimBroker {
   void Wipe();
   // Somebody removes the directory of one replica. REQUIRES crashed. False: there is none.
   bool LoseDirectory(const broker::TopicPartition& partition, const broker::cluster::PartitionState& state);
-  // Rot in one batch of the partition that its checkpoint knows. (Behind that a start after a crash takes it for a torn
-  // tail.) REQUIRES crashed. False: there is none.
+  // Rot in one batch of the partition that its checkpoint knows. REQUIRES crashed. False: there is none.
   bool Damage(const broker::TopicPartition& partition);
   // Somebody removes the oldest segment files of the partition, as to free a disk. REQUIRES crashed. False: it has
   // none.
   bool LoseFirstSegments(const broker::TopicPartition& partition);
-  // Flips any bit of some checkpointed batches whose base offset is `remainder` modulo `modulus`. With the remainder 0
-  // it may also remove a closed segment. REQUIRES crashed. Returns the number of faults.
-  int DamageShare(const broker::TopicPartition& partition, int64_t remainder, int64_t modulus);
+  // The batches below `end` whose base offset is `remainder` modulo `modulus`.
+  struct Share {
+    int64_t remainder = 0, modulus = 1, end = 0;
+  };
+  // Flips any bit of some of them. With the remainder 0 it may also remove or cut a segment. REQUIRES crashed. Returns
+  // the number of faults.
+  int DamageShare(const broker::TopicPartition& partition, const Share& share);
+  // Flips a bit in the records of the batch with this base offset. REQUIRES crashed.
+  void DamageBatch(const broker::TopicPartition& partition, int64_t offset);
   // Flips a bit of the base offset, length or leader epoch of a batch, which no checksum covers. REQUIRES crashed.
   // `checkpointed`: only in a batch that the checkpoint knows. False: there is none.
   bool FlipHeaderBit(const broker::TopicPartition& partition, bool checkpointed);

@@ -1,4 +1,5 @@
 // What is done to the disks of a simulated broker while it is down.
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -113,7 +114,7 @@ bool SimBroker::LoseFirstSegments(const TopicPartition& partition) {
   return true;
 }
 
-int SimBroker::DamageShare(const TopicPartition& partition, int64_t remainder, int64_t modulus) {
+int SimBroker::DamageShare(const TopicPartition& partition, const Share& share) {
   SimVolume* const volume = VolumeOf(partition);
   if (volume == nullptr) return 0;
   SimDisk* const disk = &volume->disk();
@@ -121,14 +122,24 @@ int SimBroker::DamageShare(const TopicPartition& partition, int64_t remainder, i
       CheckpointedSegments(disk, absl::StrCat(volume->path(), "/", partition.ToString(), "/"));
   int faults = 0;
   for (const Extent& segment : segments) {
-    if (remainder == 0 && &segment != &segments.back() && random_.OneIn(4)) {
-      faults += disk->Remove(segment.path).ok() ? 1 : 0;
+    const std::string bytes = disk->Contents(segment.path);
+    const std::vector<size_t> positions = BatchPositions(bytes);
+    const auto batch_at = [&bytes](size_t position) {
+      return broker::BatchHeader::Decode(std::string_view(bytes).substr(position));
+    };
+    if (share.remainder == 0 && !positions.empty() && batch_at(positions.back()).next_offset() <= share.end &&
+        random_.OneIn(4)) {
+      random_.OneIn(3) ? disk->Put(segment.path, bytes.substr(0, random_.Below(segment.bytes)))
+                       : disk->Remove(segment.path).IgnoreError();
+      ++faults;
       continue;
     }
-    const std::string bytes = disk->Contents(segment.path).substr(0, segment.bytes);
-    for (const size_t position : BatchPositions(bytes)) {
-      const broker::BatchHeader batch = broker::BatchHeader::Decode(std::string_view(bytes).substr(position));
-      if (batch.base_offset % modulus != remainder || !random_.OneIn(40)) continue;
+    for (const size_t position : positions) {
+      const broker::BatchHeader batch = batch_at(position);
+      const uint64_t odds = std::min<uint64_t>(positions.size(), 40);
+      if (batch.next_offset() > share.end || batch.base_offset % share.modulus != share.remainder ||
+          !random_.OneIn(odds))
+        continue;
       disk->FlipBit(segment.path, position + random_.Below(batch.size_bytes()), static_cast<int>(random_.Below(8)));
       ++faults;
     }
@@ -137,6 +148,23 @@ int SimBroker::DamageShare(const TopicPartition& partition, int64_t remainder, i
   truncations_.OnRot();
   durability_.OnTampered();
   return faults;
+}
+
+void SimBroker::DamageBatch(const TopicPartition& partition, int64_t offset) {
+  SimVolume* const volume = VolumeOf(partition);
+  SimDisk* const disk = &volume->disk();
+  for (const Extent& segment : AllSegments(disk, absl::StrCat(volume->path(), "/", partition.ToString(), "/"))) {
+    const std::string bytes = disk->Contents(segment.path);
+    for (const size_t position : BatchPositions(bytes)) {
+      const broker::BatchHeader batch = broker::BatchHeader::Decode(std::string_view(bytes).substr(position));
+      if (batch.base_offset != offset) continue;
+      disk->FlipBit(segment.path, position + random_.Between(broker::kBatchHeaderBytes, batch.size_bytes() - 1),
+                    static_cast<int>(random_.Below(8)));
+    }
+  }
+  tampered_ = true;
+  truncations_.OnRot();
+  durability_.OnTampered();
 }
 
 bool SimBroker::FlipHeaderBit(const TopicPartition& partition, bool checkpointed) {

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "broker/model/ids.h"
 #include "broker/replication/replicas.h"
@@ -28,6 +29,8 @@ class TruncationChecker {
     int64_t high_watermark = 0;
     uint64_t rewrites = 0;
     int64_t start_offset = 0;
+    int64_t end_offset = INT64_MAX;
+    std::vector<broker::log::OffsetRange> damage = {};
   };
 
   std::string CheckReplica(const broker::replication::Partition& partition);

@@ -20,6 +20,9 @@ void DescribeLogDirs(const DataParts& parts, const protocol::DescribeLogDirsRequ
     auto& result = response.results.emplace_back();
     result.log_dir = directory->path();
     result.is_cordoned = directory->cordoned();
+    const replication::Scrubber& scrubber = parts.replicas->ScrubberOf(directory.get());
+    if (scrubber.has_full_pass()) result.scrub_age_ms = absl::ToInt64Milliseconds(scrubber.Age());
+    result.repairs = static_cast<int64_t>(directory->repairs()->count);
     if (!directory->is_open()) {
       result.error_code = static_cast<int16_t>(ErrorCode::kKafkaStorageError);
       continue;

@@ -182,6 +182,8 @@ std::vector<const TransactionChecker::Partition*> TransactionChecker::Leaders() 
     SimBroker& broker = *(*brokers_)[static_cast<size_t>(state->second.leader.value()) - 1];
     if (!broker.up() || broker.leaving()) continue;
     const Partition* const replica = broker.node()->replicas()->Find(output.topic, output.partition);
+    // One whose disk has lost the end of its log is about to resign.
+    if (replica != nullptr && broker.tampered() && replica->log()->end_in_doubt()) continue;
     if (replica != nullptr && replica->leadership() != nullptr && replica->epoch() == state->second.leader_epoch)
       leaders.push_back(replica);
   }
@@ -233,6 +235,8 @@ void TransactionChecker::CheckReplica(SimBroker& broker, const broker::TopicPart
     truth_->Violated(absl::StrCat(where, "offset ", replay.fenced_offset, " has a fenced epoch (T6)"));
   std::map<int64_t, broker::log::StoredMarker> last;
   for (const auto& [offset, marker] : replay.markers) {
+    // A repair repeats an abort marker that its source has compacted away (B44). The read below judges its effect.
+    if (partition.topic == kBalancesTopic && !marker.commit && marker.number < 0) continue;
     const int32_t floor = std::exchange(last[marker.producer_id], {marker.number, offset}).number;
     if (truth_->IsForgotten(marker.producer_id)) continue;
     const auto decision = commits_.find({marker.producer_id, marker.number});

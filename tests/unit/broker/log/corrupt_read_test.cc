@@ -173,7 +173,11 @@ TEST(CorruptRead, B33RecoveryAcceptsNoFlippedBaseOffsetInALogWithGaps) {
       h.Crash();
       h.disk.FlipBit(kFlippedSegment, batch * size + static_cast<size_t>(bit / 8), bit % 8);
       h.Open();
-      ASSERT_EQ(h.log->end_offset(), 5 + static_cast<int64_t>(batch)) << "bit " << bit;
+      const int64_t flipped = 5 + static_cast<int64_t>(batch);
+      // No successor tells whether the last one follows a real gap.
+      if (batch == 3 && h.log->end_offset() == flipped) continue;
+      ASSERT_EQ(h.log->end_offset(), 9) << "bit " << bit;
+      ASSERT_EQ(h.log->damage(), (std::vector<OffsetRange>{{flipped, flipped + 1}})) << "bit " << bit;
     }
   }
 }

@@ -57,12 +57,12 @@ class DamagedBaseOffsetTest : public ::testing::Test {
   const size_t batch_bytes_ = MakeBatch(1).size();
 };
 
-TEST_F(DamagedBaseOffsetTest, AShortenedSegmentEndsBeforeIt) {
+TEST_F(DamagedBaseOffsetTest, AShortenedSegmentIsDamagedFromThereOn) {
   WriteAndDamage(3);
   h_.disk.Put(segment_, h_.disk.Contents(segment_).substr(0, 2 * batch_bytes_));
   h_.Open();
-  EXPECT_EQ(h_.log->end_offset(), 1);
-  EXPECT_EQ(h_.log->damaged_from(), 1);
+  EXPECT_EQ(h_.log->end_offset(), 3);
+  EXPECT_EQ(h_.log->damage(), (std::vector<OffsetRange>{{1, 3}}));
 }
 
 TEST_F(DamagedBaseOffsetTest, ARetryIsNotAcknowledgedWithIt) {

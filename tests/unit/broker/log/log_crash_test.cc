@@ -407,11 +407,12 @@ TEST(LogCrash, DamageIsRememberedUntilTheReplicaFetchesTheDataAgain) {
   const std::string file = h.disk.Files("/logs/t-0/0").front();
   ASSERT_TRUE((*h.disk.Open(file, storage::OpenMode::kWrite))->Truncate(1000).ok());
   h.Open();
-  const int64_t end = h.log->end_offset();
-  ASSERT_LT(end, 50);
-  EXPECT_EQ(h.log->damaged_from(), end);
+  const int64_t end = h.log->damaged_from();
+  ASSERT_GT(end, 0);
   h.Crash();
   h.Open();
+  EXPECT_EQ(h.log->damage(), (std::vector<OffsetRange>{{end, 50}}));
+  EXPECT_TRUE(h.log->end_in_doubt());
   EXPECT_EQ(h.log->damaged_from(), end);
   ASSERT_TRUE(h.log->CloseCleanly().ok());
   h.Open(true);

@@ -140,7 +140,7 @@ TEST_F(TransactionLogTest, T10TruncationReopensTheTransactionOfAnExpiredProducer
   EXPECT_EQ(log->LastStableOffset(18), 0);
 }
 
-TEST_F(TransactionLogTest, T10RecoveryReopensATransactionWhoseSyncedMarkerIsLost) {
+TEST_F(TransactionLogTest, T10RecoveryKeepsTheOutcomeOfATransactionWhoseSyncedMarkerIsLost) {
   Send(1);
   Plain("filler", 5);
   Abort(1);
@@ -149,6 +149,8 @@ TEST_F(TransactionLogTest, T10RecoveryReopensATransactionWhoseSyncedMarkerIsLost
   disk.Put(last, disk.Contents(last).substr(0, 100));
   Open();
   EXPECT_EQ(log->damaged_from(), 6);
+  EXPECT_THAT(log->AbortedTransactions(0, 6), ElementsAre(AbortedTransaction{1, 0, 6}));
+  ASSERT_TRUE(log->TruncateTo(6).ok());
   EXPECT_EQ(log->LastStableOffset(6), 0);
   EXPECT_THAT(log->AbortedTransactions(0, 6), IsEmpty());
 }
@@ -161,7 +163,7 @@ TEST_F(TransactionLogTest, T10ATruncationReportsTheCorruptionThatHidesAMarker) {
   Replicate();
   disk.FlipBit(path + "/00000000000000000000.log", 140, 0);
   ASSERT_TRUE(log->TruncateTo(3).ok());
-  EXPECT_EQ(log->damaged_from(), 1);
+  EXPECT_EQ(log->damaged_from(), 0);  // its transaction too
 }
 
 TEST_F(TransactionLogTest, RetentionStopsAtTheLastStableOffsetButDeleteRecordsDoesNot) {

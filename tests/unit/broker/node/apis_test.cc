@@ -117,7 +117,9 @@ TEST_F(ApisTest, ProducerIdsAreOfferedToEverybody) {
 
 TEST_F(ApisTest, TheBrokersOwnApiIsNotAnnounced) {
   EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0));
-  EXPECT_FALSE(Announces(protocol::ApiKey::kReadRange, 0));
+  for (const auto own :
+       {protocol::ApiKey::kReadRange, protocol::ApiKey::kVerifyReplicas, protocol::ApiKey::kAcceptGaps})
+    EXPECT_FALSE(Announces(own, 0));
 }
 
 }  // namespace

@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_format.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/replication/log_damage.h"
 #include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
 
@@ -24,12 +26,14 @@ class ReplicaRepairTest : public ::testing::Test {
     BrokerOptions options;
     options.topic_defaults = {{"segment.bytes", "3500"}};
     options.replica_lag_time_max = absl::Seconds(2);
+    options.scrub_interval = absl::ZeroDuration();
     return options;
   }
   void SetUp() override {
     cluster::Write features = cluster::Write::Put(
         std::string(cluster::kFeaturesPath),
-        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature)}));
+        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
+                                 std::string(cluster::kGapsFeature)}));
     features.make_parents = true;
     cluster_.ensemble.Commit({features});
     cluster_.UseRealElections();
@@ -81,6 +85,20 @@ class ReplicaRepairTest : public ::testing::Test {
       EXPECT_TRUE(cluster_.at(id).replicas->quarantined().empty()) << "broker " << id;
       EXPECT_EQ(cluster_.at(id).replicas->unacknowledged_losses(), 0u);
     }
+  }
+
+  Partition& Leader() { return *cluster_.Replica(cluster_.State()->leader.value()); }
+  Scrubber& ScrubberOf(int32_t id) {
+    return cluster_.at(id).replicas->ScrubberOf(cluster_.at(id).replicas->directories().begin()->get());
+  }
+  void Restart(int32_t id) {
+    Stop(id);
+    cluster_.Start(id);
+  }
+  size_t Losses() { return cluster_.at(cluster_.State()->leader.value()).replicas->unacknowledged_losses(); }
+  void AcceptGaps() {
+    for (const Gap& gap : Leader().damage().repair().Gaps()) Leader().damage().repair().Accept(gap.range);
+    cluster_.Run(absl::Seconds(5));
   }
 
   ReplicaCluster cluster_{1, 3, Options()};
@@ -193,6 +211,113 @@ TEST_F(ReplicaRepairTest, ADamagedTailThatTheLeaderHasReplacedIsTruncated) {
   Meet(1, kRecords);
   cluster_.Run(absl::Seconds(10));
   EXPECT_EQ(cluster_.Log(1), records_);
+}
+
+TEST_F(ReplicaRepairTest, ALostLastSegmentKeepsItsOffsetsAndIsRepaired) {
+  for (int32_t id = 1; id <= 3; ++id) Stop(id);
+  Remove(1, 12);
+  Flip(2, 12);
+  cluster_.disk(3).Put(SegmentOf(12), cluster_.disk(3).Contents(SegmentOf(12)).substr(0, batch_bytes_ + 100));
+  for (int32_t id = 1; id <= 3; ++id) cluster_.Start(id);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, BitsThatFlipAfterTheCheckpointCostNoLaterRecord) {
+  for (int i = 0; i < 3; ++i) Write();
+  for (int32_t id = 1; id <= 3; ++id) cluster_.Crash(id, sim::CrashKind::kKeepAll);
+  for (int32_t id = 1; id <= 3; ++id) Flip(id, kRecords + id - 1);
+  for (int32_t id = 1; id <= 3; ++id) cluster_.Start(id);
+  ExpectRepaired();
+}
+
+// ---- B45 ----
+
+TEST_F(ReplicaRepairTest, ARecordThatNoReplicaHasCostsOnlyItself) {
+  for (int32_t id = 1; id <= 3; ++id) Stop(id);
+  for (const int32_t id : {1, 2}) Flip(id, 4);
+  Flip(1, 5);
+  Flip(2, 10);
+  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(3), "/data/t-0").ok());
+  for (int32_t id = 1; id <= 3; ++id) cluster_.Start(id);
+  cluster_.Run(absl::Seconds(10));
+  for (int32_t id = 1; id <= 3; ++id) ScrubberOf(id).Request({"t", 0});
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(cluster_.State()->isr.size(), 3u);
+  Write();
+  for (int32_t id = 1; id <= 3; ++id)
+    EXPECT_EQ(cluster_.Replica(id)->log()->damage(), (std::vector<log::OffsetRange>{{4, 5}})) << "broker " << id;
+  EXPECT_EQ(Losses(), 1u);
+  Restart(cluster_.State()->leader.value());
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(Losses(), 1u);
+  AcceptGaps();
+  records_.erase(4);
+  for (int32_t id = 1; id <= 3; ++id) {
+    EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
+    EXPECT_EQ(cluster_.Log(id), records_) << "broker " << id;
+  }
+}
+
+TEST_F(ReplicaRepairTest, AGapThatAnAbsentReplicaFillsIsNoLoss) {
+  for (const int32_t id : {2, 3}) Stop(id);
+  Remove(1, 3);
+  ScrubberOf(1).Request({"t", 0});
+  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(2), "/data/t-0").ok());
+  cluster_.Run(absl::Seconds(10));
+  cluster_.Start(2);
+  cluster_.Run(absl::Seconds(10));
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(1));
+  ASSERT_EQ(cluster_.State()->isr.size(), 2u);
+  Write();
+  const std::vector<Gap> gaps = Leader().damage().repair().Gaps();
+  ASSERT_EQ(gaps.size(), 1u);
+  EXPECT_EQ(gaps[0].range, (log::OffsetRange{3, 6}));
+  EXPECT_EQ(gaps[0].unheard, std::vector{BrokerId(3)});
+  cluster_.Start(3);
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, TheStartOffsetPassesAGap) {
+  for (int32_t id = 1; id <= 3; ++id) Flip(id, 4);
+  for (int32_t id = 1; id <= 3; ++id) Meet(id, 4);
+  cluster_.Run(absl::Seconds(10));
+  ASSERT_EQ(Leader().start().DeleteBelow(6), ErrorCode::kNone);
+  cluster_.Run(absl::Minutes(1));
+  for (int32_t id = 1; id <= 3; ++id) EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
+}
+
+// ---- B46 ----
+
+TEST_F(ReplicaRepairTest, TheScrubberFindsWhatNobodyReads) {
+  cluster_.options.scrub_interval = absl::Minutes(10);
+  Restart(3);
+  cluster_.Run(absl::Minutes(2));
+  ASSERT_TRUE(ScrubberOf(3).has_full_pass());
+  EXPECT_EQ(ScrubberOf(3).verified_bytes(), kRecords * batch_bytes_);
+  Flip(3, 1);
+  Flip(3, 14, /*byte=*/7);
+  Remove(3, 6);
+  cluster_.Run(absl::Minutes(10));
+  for (const int64_t offset : {0, 6, 12})
+    EXPECT_EQ(cluster_.disk(3).Contents(SegmentOf(offset)), cluster_.disk(1).Contents(SegmentOf(offset))) << offset;
+  ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, TheScrubberKeepsToItsRateAndResumesAfterARestart) {
+  cluster_.options.scrub_interval = absl::Minutes(10);
+  cluster_.options.scrub_max_rate = static_cast<int64_t>(batch_bytes_);
+  Restart(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return ScrubberOf(3).verified_bytes() > 0; }, absl::Minutes(2)));
+  cluster_.Run(absl::Seconds(7));
+  EXPECT_EQ(ScrubberOf(3).verified_bytes(), 9 * batch_bytes_);
+  Restart(3);
+  cluster_.Run(absl::Minutes(2));
+  EXPECT_TRUE(ScrubberOf(3).has_full_pass());
+  EXPECT_EQ(ScrubberOf(3).verified_bytes(), 6 * batch_bytes_);
+  Restart(3);
+  cluster_.Run(absl::Minutes(2));
+  EXPECT_EQ(ScrubberOf(3).verified_bytes(), 0u);
+  EXPECT_GT(ScrubberOf(3).Age(), absl::Minutes(2));
 }
 
 }  // namespace

@@ -186,15 +186,14 @@ TEST_F(TruncatedRecordsTest, B28ACorruptHeaderBeforeTheDivergenceIsRepairedLikeO
   EXPECT_EQ(Adopt(1), (Records{{10, written_[10]}, {11, "not committed"}}));
 }
 
-TEST_F(TruncatedRecordsTest, B28ARewindSetsAsideWhatACorruptHeaderMakesItRemove) {
+TEST_F(TruncatedRecordsTest, B28ARewindKeepsWhatFollowsACorruptHeader) {
   brokers_.disk(1).FlipBit(kFirstSegment, 7, 0);
   Partition* const replica = brokers_.Replica(1);
   const cluster::LinkedPartition permit{.rewind_epoch = replica->log()->last_epoch(), .rewind_offset = 2};
   ASSERT_TRUE(brokers_.RunUntil([&] { return replica->rewind().Apply(permit, replica->epoch() + 1); }));
-  ASSERT_EQ(replica->log()->end_offset(), 0);
-  Records adopted = Adopt(1);
-  adopted.merge(Adopt(1));  // one copy is from before the damage was found
-  EXPECT_EQ(adopted, WrittenFrom(1));
+  ASSERT_EQ(replica->log()->end_offset(), 2);
+  EXPECT_EQ(replica->log()->damage(), (std::vector<log::OffsetRange>{{0, 1}}));
+  EXPECT_EQ(Adopt(1), WrittenFrom(2));
 }
 
 TEST_F(TruncatedRecordsTest, B27ABriefReadErrorChangesNothing) {

@@ -39,6 +39,8 @@ const DISK_COLUMNS: Column<Schemas["LogDir"] & { id: number }>[] = [
   { title: "Size", numeric: true, optional: true, value: ({ size_bytes }) => size_bytes, cell: ({ size_bytes }) => format.bytes(size_bytes) },
   { title: "Free", numeric: true, value: ({ free_bytes }) => free_bytes, cell: ({ free_bytes }) => format.bytes(free_bytes) },
   { title: "Capacity", numeric: true, optional: true, value: ({ total_bytes }) => total_bytes, cell: ({ total_bytes }) => format.bytes(total_bytes) },
+  { title: "Last scrub", numeric: true, optional: true, value: (row) => row.scrub_age_ms, cell: ({ scrub_age_ms }) => (scrub_age_ms === null ? "not yet" : `${format.duration(scrub_age_ms)} ago`) },
+  { title: "Repairs", numeric: true, optional: true, value: ({ repairs }) => repairs },
 ];
 
 const TRANSACTION_COLUMNS: Column<Schemas["Transaction"]>[] = [

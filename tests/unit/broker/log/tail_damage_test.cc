@@ -1,0 +1,67 @@
+// B47: a flipped bit after the checkpoint is corruption, and costs no later batch.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tests/unit/broker/log/log_harness.h"
+
+namespace synod::broker::log {
+namespace {
+
+constexpr char kOnlySegment[] = "/logs/t-0/00000000000000000000.log";
+
+// Three synced batches of two records, and no checkpoint.
+void WriteAndCrash(LogHarness* h, const std::string& batch) {
+  h->Open();
+  for (int i = 0; i < 3; ++i) h->Append(batch);
+  h->Sync();
+  h->Crash();
+}
+
+void ExpectEveryBitIsFound(const std::string& batch, size_t step) {
+  for (size_t bit = 0; bit < 8 * batch.size(); bit += bit < 8 * kBatchHeaderBytes ? 1 : step) {
+    LogHarness h;
+    WriteAndCrash(&h, batch);
+    h.disk.FlipBit(kOnlySegment, batch.size() + bit / 8, static_cast<int>(bit % 8));
+    h.Open();
+    ASSERT_EQ(h.log->end_offset(), 6) << "bit " << bit;
+    ASSERT_EQ(h.log->damage(), (std::vector<OffsetRange>{{2, 4}})) << "bit " << bit;
+    ASSERT_FALSE(h.log->end_in_doubt()) << "bit " << bit;
+  }
+}
+
+TEST(TailDamage, AnyBitOfABatchIsFound) { ExpectEveryBitIsFound(MakeBatch(2), 1); }
+
+TEST(TailDamage, SectorsOfZerosInARecordDoNotMakeItLookTorn) {
+  ExpectEveryBitIsFound(MakeBatch(2, std::string(1500, '\0')), 61);
+}
+
+TEST(TailDamage, ARetryOfADamagedBatchIsNotAcknowledged) {
+  const std::string batch =
+      BatchBuilder({.producer_id = 7, .producer_epoch = 0, .base_sequence = 0}).Add("k", "v", kNow).Build();
+  LogHarness h;
+  h.Open();
+  h.Append(batch);
+  h.Sync();
+  h.Crash();
+  h.disk.FlipBit(kOnlySegment, batch.size() - 2, 0);
+  h.Open();
+  EXPECT_EQ(h.Append(batch).error, ErrorCode::kKafkaStorageError);
+}
+
+// Only the journal can tell a later leader epoch.
+TEST(TailDamage, AFlippedBitInTheLastBatchIsNeverTakenForATornWrite) {
+  const std::string batch = MakeBatch(2);
+  for (size_t bit = 0; bit < 8 * batch.size(); ++bit) {
+    LogHarness h;
+    WriteAndCrash(&h, batch);
+    h.disk.FlipBit(kOnlySegment, 2 * batch.size() + bit / 8, static_cast<int>(bit % 8));
+    h.Open();
+    ASSERT_TRUE(h.log->damaged_from() == 4 || h.log->last_epoch() > h.log->EpochAt(0)) << "bit " << bit;
+  }
+}
+
+}  // namespace
+}  // namespace synod::broker::log
