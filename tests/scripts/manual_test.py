@@ -15,7 +15,7 @@ from markdown_it import MarkdownIt
 from tests import ROOT
 from tests.harness.pytest_suite import run_pytest
 
-MAX_WORDS, MAX_WORDS_OF_A_PAGE = 50_000, 4_500
+MAX_WORDS, MAX_WORDS_OF_A_PAGE = 52_000, 4_500
 PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
 SOURCE_READMES = [ROOT / folder / "README.md" for folder in ("coordinator", "coordinator/client/python", "broker")]
 

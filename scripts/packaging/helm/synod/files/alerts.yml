@@ -95,6 +95,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its {{ $labels.resource }}; `synod limit list` names the largest holder"
           runbook_url: file:///usr/share/doc/synod/troubleshooting.md#a-shared-resource-is-short
+      - alert: SynodDamagedSnapshot
+        expr: synod_snapshot_damaged{job="synod-coordinator"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The snapshot on the disk of coordinator {{ $labels.instance }} is corrupt"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#damaged-records
       - alert: SynodDamagedLog
         expr: synod_damaged_records{job="synod-coordinator"} > 0
         for: 5m
@@ -145,7 +151,8 @@ groups:
           summary: "Coordinator {{ $labels.instance }} belongs to an ensemble that a restore or recovery replaced"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#lost-majority
       - alert: SynodCoordinatorDiverged
-        expr: synod_diverged{job="synod-coordinator"} == 1
+        # Stopping the coordinator does not end the alert.
+        expr: last_over_time(synod_diverged{job="synod-coordinator"}[1d]) == 1
         labels: {severity: critical}
         annotations:
           summary: "Coordinator {{ $labels.instance }} has stopped serving, because it has committed writes that the ensemble lacks"
@@ -233,6 +240,28 @@ groups:
         annotations:
           summary: "Broker {{ $labels.instance }} truncated records that may have been committed, and keeps {{ $value }} copies for a limited time"
           runbook_url: file:///usr/share/doc/synod/runbooks.md#truncated-records
+      - alert: SynodDamagedReplicas
+        expr: synod_broker_log_dir_damaged_replicas{job="synod-broker"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} replicas on broker {{ $labels.instance }} have damaged records that are not repaired; run synod health"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#damaged-records
+      - alert: SynodRecordsRepaired
+        expr: increase(synod_broker_log_dir_repairs_total{job="synod-broker"}[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has repaired damaged records in {{ $labels.path }}; check that disk"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#damaged-records
+      - alert: SynodScrubOverdue
+        expr: >-
+          synod_broker_log_dir_scrub_age_seconds{job="synod-broker"}
+          > 2 * (synod_broker_log_dir_scrub_interval_seconds{job="synod-broker"} > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.instance }} has not verified all of {{ $labels.path }} for {{ $value | humanizeDuration }}"
+          runbook_url: file:///usr/share/doc/synod/runbooks.md#damaged-records
       - alert: SynodDataLoss
         expr: max by (synod_cluster) (synod_broker_unacknowledged_losses{job="synod-broker"}) > 0
         labels: {severity: warning}
