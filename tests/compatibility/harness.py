@@ -61,6 +61,10 @@ def http_get(port, path):
         return error.code, error.read().decode()
 
 
+# How a check fails at records that no replica has: the broker answers CORRUPT_MESSAGE.
+GAP = "error code of FetchRequest_v10: got 2,"
+
+
 def fails(mention, function, *arguments):
     error = raises(AssertionError, function, *arguments)
     check(mention in str(error), f"the check failed without mentioning {mention!r}: {error}")

@@ -54,6 +54,7 @@ CASES = [
     ("", "coordinator", {"synod_shared_used": 800, "synod_shared_capacity": 1000}),
     ("SharedResourceShort", "coordinator", {"synod_shared_used/2": 801, "synod_shared_capacity": 1000}),
     ("DamagedLog", "coordinator", {"synod_damaged_records/3": 2}),
+    ("DamagedSnapshot", "coordinator", {"synod_snapshot_damaged/3": 1}),
     ("SlowSyncs", "coordinator", {"fsynctime_sum/2": "0+20000x90"}),
     ("ApplyStalled", "coordinator", {"synod_applied_index/2": 7}),
     ("FileDescriptorsLow", "coordinator", {"open_file_descriptor_count/1": 900}),
@@ -62,6 +63,7 @@ CASES = [
     ("MembershipChangeStuck", "coordinator", {"synod_pending_servers": 1}),
     ("CoordinatorSuperseded", "coordinator", {"synod_superseded/3": 1}),
     ("CoordinatorDiverged", "coordinator", {"synod_diverged/3": 1}),
+    ("CoordinatorDiverged", "coordinator", {"synod_diverged/3": "1x20 stale"}),  # it was stopped
     ("BackupOld", "coordinator", {"synod_backup_last_success_timestamp_seconds": -26 * 3600,
                                   "synod_backup_last_success_timestamp_seconds/2": -26 * 3600}),
     ("", "coordinator", {"synod_archivers/1": 1, "synod_archive_timestamp_seconds/1": "0+60x90"}),
@@ -94,6 +96,12 @@ CASES = [
     ("ShareRecordsGivenUp", "broker", {"synod_share_group_given_up": None, "synod_share_group_given_up/1": "_x80 3x9"}),  # a new group
     ("", "broker", {"synod_share_group_given_up/1": "0x9 3x50 stale", "synod_share_group_given_up/2": "_x62 3x28"}),  # old, and it moved
     ("ShareRecordsDeleted", "broker", {"synod_share_group_deleted_unread/1": "0+9x90"}),
+    ("DamagedReplicas", "broker", {"synod_broker_log_dir_damaged_replicas/1": 1}),
+    ("RecordsRepaired", "broker", {"synod_broker_log_dir_repairs_total/1": "0x87 1x2",
+                                   "synod_broker_log_dir_damaged_replicas/1": "0x86 1 0 0 0"}),
+    ("", "broker", {"synod_broker_log_dir_scrub_age_seconds": 1999, "synod_broker_log_dir_scrub_interval_seconds": 1000}),
+    ("", "broker", {"synod_broker_log_dir_scrub_age_seconds": 2001}),  # the scrubber is off
+    ("ScrubOverdue", "broker", {"synod_broker_log_dir_scrub_age_seconds/2": 2001, "synod_broker_log_dir_scrub_interval_seconds": 1000}),
     ("LogDirectoryOffline", "broker", {"synod_broker_log_dir_offline/1": 1}),
     ("LogDirectorySlow", "broker", {"synod_broker_log_dir_slow/1": "0x80 1 0 1 0 1 0 1 0 1 0"}),
     ("", "broker", {"synod_broker_log_dir_slow/1": "0x87 1 0 0", "synod_broker_maintenance/2": "0x80 1x9"}),  # both are brief

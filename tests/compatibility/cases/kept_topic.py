@@ -109,5 +109,5 @@ def damaged(test, release, cluster, expected):
     check(segments, f"the archive has no kept segment of {REUSED}")
     segments[-1].write_bytes(b"")
     if test("the cluster starts", cluster.start_all):
-        test("lost records of a kept topic are noticed", fails, "records of", _check_undelete, cluster, expected, REUSED, "--as",
+        test("lost records of a kept topic are noticed", fails, harness.GAP, _check_undelete, cluster, expected, REUSED, "--as",
              NEW_NAMES[REUSED])

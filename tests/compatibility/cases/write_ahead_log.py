@@ -10,7 +10,7 @@ import struct
 from pathlib import Path
 
 from tests.compatibility import stored_ensemble, stored_topics
-from tests.compatibility.harness import TIMEOUT, check, equal, eventually, fails, same
+from tests.compatibility.harness import GAP, TIMEOUT, check, equal, eventually, fails, same
 from tests.compatibility.kafka_client import CODECS, Kafka, batch, decode
 from tests.compatibility.stored_znodes import synod
 
@@ -102,4 +102,4 @@ def compare(test, release, cluster, expected):
 def damaged(test, release, cluster, expected):
     shutil.rmtree(_folder(cluster))
     if test("the cluster starts", cluster.start_all):
-        test("a write-ahead log that is not replayed is noticed", fails, "length of records", _check_records, Kafka(cluster), expected)
+        test("a write-ahead log that is not replayed is noticed", fails, GAP, _check_records, Kafka(cluster), expected)
