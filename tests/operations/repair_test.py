@@ -159,7 +159,8 @@ def flip_value(broker, value):
 
 
 def metric(broker, name):
-    return sum(float(line.split()[-1]) for line in broker.page("/metrics").splitlines() if line.startswith(f"synod_broker_log_dir_{name}{{"))
+    lines = broker.page("/metrics").splitlines()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith(f"synod_broker_log_dir_{name}{{"))
 
 
 def test_a_record_that_no_replica_has_costs_only_itself(site):

@@ -33,7 +33,7 @@ absl::StatusOr<GapsResponse> AskAboutGaps(BrokerConnections& brokers, const Gaps
   const TopicPartition name{request.topic, request.partition};
   return brokers.Retry([&]() -> absl::StatusOr<GapsResponse> {
     if (brokers.LeaderOf(name) < 0) return absl::AbortedError(ToString(name) + " has no leader");
-    const auto response = brokers.Ask(brokers.LeaderOf(name), [&](auto& to) { return kafka::Call(to, request); });
+    auto response = brokers.Ask(brokers.LeaderOf(name), [&](auto& to) { return kafka::Call(to, request); });
     if (!response.ok())
       return absl::AbortedError(absl::StrCat(response.status().message(), "; the leader must run Synod 0.6 or later"));
     const auto error = static_cast<broker::ErrorCode>(response->error_code);

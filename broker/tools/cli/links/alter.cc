@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "broker/cluster/link_rules.h"
 #include "broker/cluster/stored_config.h"
+#include "broker/cluster/topic_config.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/preflight.h"
