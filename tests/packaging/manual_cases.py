@@ -47,7 +47,7 @@ def bash_completes_commands_and_options(prefix):
         "synod --v": {"--version"},
         "synod migrate --ch": {"--check"},
         "synod topic ": {"create", "list", "describe", "delete", "alter", "quarantine", "adopt", "purge", "rebalance", "recover", "acl",
-                         "delete-records", "elect", "undelete", "backup", "restore"},
+                         "delete-records", "elect", "undelete", "backup", "restore", "verify", "accept-gaps"},
         "synod --servers get --json topic cr": {"create"},
         "synod --servers = get to": {"top", "topic"},
         "synod topic create orders --rep": {"--replication-factor"},
