@@ -47,6 +47,7 @@ class DiskLog final : public PartitionLog {
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }
   absl::Status RaiseStart(int64_t offset) override { return truncator_.RaiseStart(offset); }
   absl::Status LowerStart(int64_t offset) override { return truncator_.LowerStart(offset); }
+  int64_t erased_offset() const override { return std::min(start_mark_.value().erased, start_offset()); }
   std::optional<int64_t> start_without_checkpoint() const override { return start_without_checkpoint_; }
   absl::Status SetStoredStart(const StoredStart& start) override {
     return start_mark_.Store({start, std::max(start.start.offset, start_offset())});

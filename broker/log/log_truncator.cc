@@ -255,7 +255,7 @@ absl::Status LogTruncator::DeleteFirst(size_t count) {
   SYNOD_RETURN_IF_ERROR(segments_.VerifyDeletable(count));
   syncer_.RequireCheckpoint();
   syncer_.OnChanged();
-  if (const int64_t start = segments_.state().start_offset; count > 0 && mark_.value().erased < start) {
+  if (const int64_t start = segments_.state().start_offset; mark_.value().erased < start) {
     const absl::Status marked = mark_.Store({mark_.value().agreed, start});
     if (storage::IsOutOfDescriptors(marked)) return absl::OkStatus();
     // Only deleting segments makes room.

@@ -152,6 +152,9 @@ class PartitionLog {
   // The log should start at this lower offset, so the records up to its present start count as damage. Durable when it
   // returns.
   virtual absl::Status LowerStart(int64_t offset) = 0;
+  // How far this release has raised the start on purpose. A higher start may be an earlier release's view of lost
+  // files.
+  virtual int64_t erased_offset() const = 0;
   // If the log was opened without a checkpoint: the offset from which it had erased nothing on purpose.
   virtual std::optional<int64_t> start_without_checkpoint() const = 0;
   // The agreed start that this replica applies (B39). It becomes durable no later than the next start offset.

@@ -157,6 +157,9 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                             .log_start = log()->start_offset(),
                                             .unacknowledged_from = unacknowledged_from_},
                       std::move(assignment));
+  // The first agreed start includes what was erased on purpose. It may be a deletion that an absent replica has missed.
+  if (const int64_t erased = log()->erased_offset(); !state.start.has_value())
+    leadership_->WantStart({.offset = erased, .deleted = erased}, /*urgent=*/false);
   if (!IsSynced()) {
     Sync([this] {
       OnSynced();

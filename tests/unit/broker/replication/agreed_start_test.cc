@@ -158,6 +158,22 @@ TEST_F(AgreedStartTest, AReplicaThatIsAlreadyDamagedDoesNotSetTheFirstValue) {
   EXPECT_EQ(cluster_.Log(3), cluster_.Log(1));
 }
 
+TEST_F(AgreedStartTest, ALeaderAloneKeepsADeletionFromBeforeTheFeature) {
+  Create();
+  for (const int32_t id : {2, 3}) {
+    cluster_.Crash(id);
+    cluster_.Run(absl::Seconds(4));
+  }
+  ASSERT_EQ(Delete(5), ErrorCode::kNone);
+  cluster_.Crash(1, sim::CrashKind::kKeepAll);
+  Enable();
+  for (const int32_t id : {2, 3}) cluster_.Start(id);
+  Restart(1);
+  cluster_.Run(absl::Seconds(6));
+  EXPECT_EQ(cluster_.State()->start, (AgreedStart{.offset = 5, .deleted = 5}));
+  EXPECT_EQ(Starts(), (std::vector<int64_t>{5, 5, 5}));
+}
+
 TEST_F(AgreedStartTest, OnlyTheLeadersRetentionErases) {
   Enable();
   Create(/*retention_ms=*/3'600'000);
