@@ -98,6 +98,9 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
     report->stored_start = partition->log()->stored_start();
     report->outdated = parts_.outdated->Contains(topic_id, name.partition);
+    const int64_t kept = std::max(partition->own_offset(), partition->unacknowledged_from());
+    if (partition->unacknowledged_from() >= 0 && kept < report->end_offset)
+      report->unsynced_from = {kept > report->start_offset ? partition->log()->EpochAt(kept - 1) : kNoEpoch, kept};
     return;
   }
   for (const auto& directory : *parts_.directories) {

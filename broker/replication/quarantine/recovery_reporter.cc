@@ -103,6 +103,7 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     // A log that is not open may still exist. One that is missing is marked in the state (B10).
     if (trusted && replica.end_offset < 0) replica.damaged = true;
     if (trusted) replica.stored_start = {};
+    if (trusted) replica.unsynced_from.reset();
     if (!trusted) replica.earlier_epochs.clear();
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }
