@@ -94,7 +94,7 @@ void SecondSite::Start() {
   if (source_loses()) return;
   ResetGroup();
   // A restore of the source can raise its epochs above those that the copy has used for itself.
-  if (restores_ == nullptr && !parts_.source_is_restored && random_.OneIn(2)) {
+  if (restores_ == nullptr && !parts_.source_is_restored && parts_.seed % 8 >= 4) {
     parts_.world->At(absl::Milliseconds(random_.Between(2000, 11'000)), [this] {
       ++(*parts_.counts)["failovers"];
       Promote();
