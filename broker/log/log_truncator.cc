@@ -119,15 +119,20 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
   shortened.largest_timestamp = kept.largest_timestamp;
   if (shortened.largest_timestamp_offset >= kept.batches_end) shortened.largest_timestamp_offset = -1;
   next.index.CutAt(static_cast<uint32_t>(kept.bytes));
+  // Recovery would remove an empty last file, and forget the lost records that it stands for.
+  while (!next.segments.empty() && next.segments.back().bytes == 0) {
+    const int64_t base = next.segments.back().base_offset;
+    const bool lost = !next.damage.empty() && next.damage.back().to > base;
+    if (!lost && next.segments.size() <= last) break;  // emptied by compaction
+    if (lost) next.end_offset = base;
+    next.segments.pop_back();  // the previous segment becomes the active one
+  }
   if (next.end_offset <= next.start_offset) {
     next.end_offset = next.start_offset;
     next.segments.clear();
     next.index.Clear();
-  } else if (kept.bytes == 0) {
-    next.segments.pop_back();  // the previous segment becomes the active one
-    if (last > 0) {
-      SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(last - 1));
-    }
+  } else if (kept.bytes == 0 && !next.segments.empty()) {
+    SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(next.segments.size() - 1));
   }
   // Damage that reaches `offset` goes too, although the records there should have stayed.
   next.end_in_doubt = !next.damage.empty() && next.damage.back().to > next.end_offset;

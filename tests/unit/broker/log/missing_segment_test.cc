@@ -51,6 +51,17 @@ TEST_F(MissingSegmentTest, ALogWithoutAnySegmentFetchesFromItsStart) {
   EXPECT_EQ(log->end_offset(), 0);
 }
 
+TEST_F(MissingSegmentTest, ATruncationThatLeavesNoBatchKeepsTheStart) {
+  RemoveFirst(3);
+  Open();
+  ASSERT_TRUE(log->TruncateTo(3).ok());
+  Crash();
+  Open();
+  EXPECT_EQ(log->start_offset(), 0);
+  EXPECT_EQ(log->end_offset(), 0);
+  EXPECT_TRUE(log->end_in_doubt());
+}
+
 TEST_F(MissingSegmentTest, ACrashBetweenADeletionAndItsCheckpointIsNoDamage) {
   ASSERT_TRUE(log->RaiseStart(2).ok());
   for (uint64_t seed = 1; seed <= 2; ++seed) {
