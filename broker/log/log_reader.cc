@@ -79,7 +79,7 @@ LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, i
       run.damaged = true;
       break;
     }
-    if (batch.size_bytes() > rest.size() || batch.last_offset() >= limit_offset) break;
+    if (batch.size_bytes() > rest.size() || batch.base_offset >= limit_offset) break;
     const bool delimited = batch.size_bytes() == left - run.bytes
                                ? batch.next_offset() == segments_.EndOf(place.segment)
                                : ConfirmsLength(batch, rest.substr(batch.size_bytes()));
@@ -88,6 +88,8 @@ LogReader::Run LogReader::Validate(const Place& place, std::string_view bytes, i
       run.damaged = true;
       break;
     }
+    // Only now, because a corrupt last offset may be what reaches the limit.
+    if (batch.last_offset() >= limit_offset) break;
     run.last_gap.reset();
     if (batch.base_offset > run.next_offset) run.last_gap = {run.bytes, run.next_offset};
     run.bytes += batch.size_bytes();
@@ -125,7 +127,7 @@ absl::StatusOr<LogReader::Run> LogReader::ReadSegment(const Place& place, int64_
     Run run = Validate(place, bytes, limit_offset);
     if (run.bytes == 0 && !run.damaged && at_least_one && bytes.size() >= kBatchHeaderBytes) {
       const BatchHeader first = BatchHeader::Decode(bytes);
-      if (first.last_offset() < limit_offset && first.size_bytes() > want) {
+      if (first.base_offset < limit_offset && first.size_bytes() > want) {
         want = first.size_bytes();
         continue;
       }

@@ -93,6 +93,15 @@ TEST(CorruptRead, B27ABaseOffsetThatOverlapsLaterBatchesIsNotTakenForAGap) {
   }
 }
 
+TEST(CorruptRead, B27ALastOffsetBeyondTheLimitOfAReadIsNoticed) {
+  CorruptSegment segment;
+  for (int i = 0; i < 12; ++i) segment.Append("v");
+  segment.Corrupt(segment.PositionOf(1) + 26, 1, 4);  // its last offset, 5, becomes 21
+  std::string out;
+  EXPECT_TRUE(absl::IsDataLoss(segment.log().Read(3, 12, 1, true, &out).status()));
+  EXPECT_EQ(segment.log().damaged_from(), 3);
+}
+
 TEST(CorruptRead, B27AWrongSectorCostsOnlyTheBatchesInIt) {
   for (const int64_t index_interval : {1, 700, 1 << 20}) {
     for (const bool backwards : {false, true}) {
