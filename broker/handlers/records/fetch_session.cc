@@ -83,7 +83,7 @@ void FetchSession::Put(const TopicId& topic_id, const std::string& topic, const 
     entry->turn = ++last_turn_;
   }
   // A follower that asks again unprompted discards the answer that is on its way.
-  if (reader_.serves_consumers && !entry->satisfied) entry->told_high_watermark = -1;
+  if (for_follower() && !entry->satisfied) entry->told_high_watermark = -1;
   if (for_follower() && wish.log_start_offset >= 0 && wish.log_start_offset != entry->told_start)
     entry->told_start = -1;
   entry->wish = wish;

@@ -276,6 +276,13 @@ TEST_F(FetchSessionTest, B37PartitionsAndNamesAreLimited) {
   EXPECT_EQ(cache().partitions(), 4u);
 }
 
+TEST_F(FetchSessionTest, AFollowerThatAsksAgainGetsTheAnswerThatItMayHaveDiscarded) {
+  Consumer follower{.info = {.version = 15}, .topic = "", .topic_id = cluster_.Replica(1)->topic_id()};
+  follower.request.replica_state = {{2, 1}};
+  ASSERT_TRUE(Open(&follower, 1));
+  EXPECT_EQ(Ask(&follower, {{0, 0}}), "0:0..0");
+}
+
 TEST_F(FetchSessionTest, B37ConsumersCannotEvictOrCloseAFollowersSession) {
   ASSERT_TRUE(Open(&a_, 1) && Open(&b_, 1));
   Consumer follower{.info = {.version = 15}, .topic = "", .topic_id = cluster_.Replica(1)->topic_id()};
