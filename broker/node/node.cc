@@ -71,11 +71,8 @@ bool Node::LeadsWhatOthersCould() const {
   replicas_.ForEach([&](replication::Partition* partition) {
     const replication::Leadership* const leadership = partition->leadership();
     if (leadership == nullptr) return;
-    const auto& isr = leadership->state().isr;
-    found = found || std::any_of(isr.begin(), isr.end(), [&](BrokerId id) {
-              const cluster::BrokerInfo* const other = parts_.image->broker(id);
-              return id != parts_.options->id && other != nullptr && !other->leaving;
-            });
+    for (const auto& [id, other] : parts_.image->brokers())
+      found = found || (id != parts_.options->id && !other.leaving && leadership->InMaximalSet(id));
   });
   return found;
 }
@@ -83,7 +80,7 @@ bool Node::LeadsWhatOthersCould() const {
 void Node::WhenReleased(absl::Duration patience, absl::AnyInvocable<void()> then) {
   waits_.Until(
       "", patience, [this] { return !LeadsWhatOthersCould(); },
-      [this, then = std::move(then)](bool) mutable { replicas_.RaiseCounters(std::move(then)); });
+      [this, then = std::move(then)](bool) mutable { replicas_.PrepareToStop(std::move(then)); });
 }
 
 void Node::CheckInvariants() const {

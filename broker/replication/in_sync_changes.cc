@@ -42,6 +42,7 @@ void InSyncChanges::Schedule(absl::Duration delay) {
 }
 
 void InSyncChanges::Begin() {
+  if (stopped_) return;
   std::vector<Change> changes;
   while (!wanted_.empty() && changes.size() < kMaxChanges) {
     TopicPartition name = *wanted_.begin();

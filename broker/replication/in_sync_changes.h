@@ -27,6 +27,8 @@ class InSyncChanges {
   // What the partition wants is asked when its turn comes. That is at once for a partition that is marked unused:
   // its first records are not acknowledged until the mark is cleared.
   void Add(const TopicPartition& partition);
+  // No further change is begun.
+  void Stop() { stopped_ = true; }
 
  private:
   struct Change {
@@ -60,6 +62,7 @@ class InSyncChanges {
   bool urgent_ = false;   // a producer waits for one of wanted_, or they did not fit into the last write
   bool failing_ = false;  // the last write was not done
   bool writing_ = false;
+  bool stopped_ = false;
   TaskScope scope_;
 };
 

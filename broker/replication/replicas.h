@@ -71,8 +71,12 @@ class Replicas {
   bool session_held() const { return session_held_; }
   // The image has changed; `delta` says where.
   void OnImage(const cluster::ImageDelta& delta);
-  // Before a graceful stop, while the ensemble is still there. See OutdatedReplicas::Finish.
-  void RaiseCounters(absl::AnyInvocable<void()> done) { outdated_.Finish(std::move(done)); }
+  // Before a graceful stop, while the ensemble is still there; see OutdatedReplicas::Finish. No follower joins an ISR
+  // from now on, because it would be elected without a handover (B41).
+  void PrepareToStop(absl::AnyInvocable<void()> done) {
+    in_sync_changes_.Stop();
+    outdated_.Finish(std::move(done));
+  }
   // The broker ends in order: nothing is served or followed any more. `done` when all is on the disk and the next start
   // need not look at the logs; only the destructor may follow.
   void CloseCleanly(absl::AnyInvocable<void(absl::Status)> done);

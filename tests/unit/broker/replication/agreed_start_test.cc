@@ -283,5 +283,15 @@ TEST_F(AgreedStartTest, ASuccessorIsReadyOnceItHasWhatTheLeaderAcknowledgedAlone
   EXPECT_TRUE(during->acknowledged());
 }
 
+TEST_F(AgreedStartTest, NoFollowerJoinsALeaderThatIsAboutToStop) {
+  Create(/*retention_ms=*/-1, {1, 2});
+  cluster_.Crash(2);
+  cluster_.Run(absl::Seconds(4));
+  cluster_.at(1).replicas->PrepareToStop([] {});
+  Restart(2);
+  EXPECT_EQ(cluster_.Log(2), cluster_.Log(1));
+  EXPECT_EQ(cluster_.State()->isr, std::vector{BrokerId(1)});
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
