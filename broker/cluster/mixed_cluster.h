@@ -32,10 +32,6 @@ inline bool HoldsUpDeletion(const PartitionState& state, BrokerId absent) { retu
 // Whether a follower may truncate at its damage. While the ISR counts on it, what follows may be the last copy.
 inline bool MayTruncateToRepair(bool listed_in_sync) { return !listed_in_sync; }
 
-// Whether a follower that was removed from the ISR must fetch again before it joins, because it may have truncated
-// since. One that had the whole log is exempt, since a fetch session does not repeat an idle fetch.
-inline bool MustFetchAgainToJoin(int64_t follower_end, int64_t leader_end) { return follower_end < leader_end; }
-
 // The offset below which a follower erases.
 inline int64_t StartToFollow(int64_t leader_start, int64_t own_end) { return std::min(leader_start, own_end); }
 

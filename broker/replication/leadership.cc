@@ -240,9 +240,9 @@ void Leadership::Advance() {
 // ---- the in-sync set ----
 
 bool Leadership::MayJoin(BrokerId id, const Follower& follower, int64_t leader_end) const {
-  if (!assignment_.repairs_in_place && follower.removed &&
-      cluster::MustFetchAgainToJoin(follower.synced_offset, leader_end))
-    return false;
+  // A follower that was removed must fetch again, or one that is cut off would join and leave for ever. One that had
+  // the whole log is exempt, because a fetch session does not repeat an idle fetch.
+  if (follower.removed && follower.synced_offset < leader_end) return false;
   return IsReplica(id) && !Contains(assignment_.leaving, id) && RegisteredNow(id, follower.czxid) &&
          follower.synced_offset >= std::max(high_watermark_, epoch_start_);
 }

@@ -33,7 +33,6 @@ struct Assignment {
   bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
   bool linked = false;              // only a link writes to the partition
   bool agrees_start = false;        // the feature is in force, so the state says where the log starts (B39)
-  bool repairs_in_place = false;    // the feature is in force, so no follower truncates at damage (B44)
 };
 
 class Leadership {
