@@ -40,6 +40,7 @@ class Recovery {
     out_.state.topic_id = topic_id_;
     SYNOD_ASSIGN_OR_RETURN(names_, file_system_->List(path_));
     SYNOD_ASSIGN_OR_RETURN(confirmed_end_, ConfirmedEnd(file_system_, path_, names_, out_.checkpoint_offset));
+    checkpoint_lost_ = out_.checkpoint_offset < 0 && (clean || std::ranges::count(names_, kCheckpointName) > 0);
     SYNOD_RETURN_IF_ERROR(FinishSwaps());
     const std::pair known_damage(out_.state.damage, out_.state.end_in_doubt);
     SYNOD_RETURN_IF_ERROR(SortNames());
@@ -266,7 +267,7 @@ class Recovery {
       }
     }
     while (!cut_ && next_ < bases_.size()) {
-      if (!SegmentFollows(bases_[next_])) break;
+      if (!SegmentFollows(bases_[next_]) && !SkipToNextSegment()) break;
       SYNOD_RETURN_IF_ERROR(CloseLast());
       Segment segment;
       segment.base_offset = bases_[next_++];
@@ -286,6 +287,20 @@ class Recovery {
     // Compaction may have taken the last batches of a segment. Without a checkpoint nothing else tells.
     const bool gap = out_.checkpoint_offset < 0 && (settings_.compact || state.gaps);
     return gap ? base >= state.end_offset : base == state.end_offset;
+  }
+
+  // Without its checkpoint, a log cannot tell how far it was synced. So what is missing before a later segment is
+  // damage and not a torn tail, and the later records stay. False: this does not apply.
+  bool SkipToNextSegment() {
+    LogState& state = out_.state;
+    if (!checkpoint_lost_ || state.segments.empty() || next_ == bases_.size() || bases_[next_] < state.end_offset)
+      return false;
+    if (state.segments.back().created_ms == 0) state.segments.back().created_ms = now_ms_;
+    AddDamage(state.end_offset, bases_[next_]);
+    state.end_offset = bases_[next_];
+    state.LoseOpenTransactions();
+    state.producers.Clear();
+    return true;
   }
 
   // The segment that was written to when the checkpoint was made.
@@ -318,7 +333,11 @@ class Recovery {
       SYNOD_RETURN_IF_ERROR(AddSoundBatches(evidence));
       if (good == bytes) return absl::OkStatus();
       SYNOD_ASSIGN_OR_RETURN(const TailFault fault, ExamineTail(state, settings_.compact, evidence));
-      state.end_in_doubt |= fault.corrupt && !fault.batch.has_value();
+      if (!fault.batch.has_value() && SkipToNextSegment()) {
+        state.segments.back().bytes = bytes;
+        return absl::OkStatus();
+      }
+      state.end_in_doubt |= (fault.corrupt || checkpoint_lost_) && !fault.batch.has_value();
       if (!fault.batch.has_value()) break;
       if (fault.may_be_marker) state.LoseOpenTransactions();
       if (fault.hides_producer) state.producers.Clear();
@@ -408,12 +427,13 @@ class Recovery {
   const TopicSettings settings_;
   const int64_t now_ms_;
   std::vector<std::string> names_;
-  std::vector<int64_t> bases_;  // of the segments found, in order
-  size_t next_ = 0;             // of `bases_`, not yet taken
-  std::vector<Segment> known_;  // by the checkpoint
-  int64_t confirmed_end_ = -1;  // see ConfirmedEnd
-  bool cut_ = false;            // the end has been found
-  bool removed_ = false;        // a segment, and no sync of the directory since
+  std::vector<int64_t> bases_;    // of the segments found, in order
+  size_t next_ = 0;               // of `bases_`, not yet taken
+  std::vector<Segment> known_;    // by the checkpoint
+  int64_t confirmed_end_ = -1;    // see ConfirmedEnd
+  bool checkpoint_lost_ = false;  // the log had one, and it is missing or corrupt
+  bool cut_ = false;              // the end has been found
+  bool removed_ = false;          // a segment, and no sync of the directory since
   Recovered out_;
 };
 

@@ -62,6 +62,19 @@ TEST_F(MissingSegmentTest, ATruncationThatLeavesNoBatchKeepsTheStart) {
   EXPECT_TRUE(log->end_in_doubt());
 }
 
+TEST_F(MissingSegmentTest, LaterSegmentsStayAlthoughTheCheckpointIsLostToo) {
+  log.reset();
+  ASSERT_TRUE(disk.Remove(path + "/checkpoint").ok());
+  ASSERT_TRUE(disk.Remove(path + "/" + Segment{.base_offset = 1}.LogName()).ok());
+  disk.Put(path + "/" + Segment{.base_offset = 3}.LogName(), std::string(512, '\0'));
+  for (const bool clean : {true, false}) {
+    Open(clean);
+    EXPECT_EQ(log->damage(), (std::vector<OffsetRange>{{1, 2}, {3, 4}}));
+    EXPECT_EQ(Ranges(2, 3), std::vector<std::string>{"2-2"});
+    EXPECT_EQ(Ranges(4, 5), std::vector<std::string>{"4-4"});
+  }
+}
+
 TEST_F(MissingSegmentTest, ACrashBetweenADeletionAndItsCheckpointIsNoDamage) {
   ASSERT_TRUE(log->RaiseStart(2).ok());
   for (uint64_t seed = 1; seed <= 2; ++seed) {
