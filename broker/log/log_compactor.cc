@@ -57,6 +57,8 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t stable_offse
         std::move(work->run), [this, plan = work->plan](const absl::Status& status) { return Finish(plan, status); }};
   }
   if (!settings_.compact || draft_.state() != SegmentDraft::State::kNone) return std::nullopt;
+  // The cause of the failure is known now, and CountCompactable leaves it out until it is repaired.
+  if (std::exchange(damage_found_, segments_.damage_found()) != segments_.damage_found()) retry_after_ms_ = 0;
   if (now_ms < (demanded() ? failed_at_ms_ + kDemandedRetryMs : retry_after_ms_)) return std::nullopt;
   const size_t n = CountCompactable(stable_offset, now_ms);
   const int64_t keep_tombstones_from = std::min(keep_tombstones_from_, segments_.state().cleaned_offset);

@@ -66,6 +66,7 @@ class LogCompactor {
   int64_t retry_after_ms_ = 0;        // set when a pass fails
   int64_t demanded_offset_ = 0;       // by CompactTo; each demand is good for one pass
   int64_t failed_at_ms_ = 0;
+  uint64_t damage_found_ = 0;  // SegmentList::damage_found() at the last Begin
   // From then on a pass is due even without new records, to remove tombstones; -1: never. Not kept across restarts.
   int64_t tombstones_expire_ms_ = -1;
 };

@@ -120,7 +120,11 @@ class SegmentList {
   void BeginEpoch(LeaderEpoch epoch) { state_.epochs.Begin(epoch, state_.end_offset); }
   // Forgets the last epochs if they have no records.
   void DropEmptyEpochs() { state_.epochs.CutFrom(state_.end_offset); }
-  void AddDamage(const Damage& damage) { state_.AddDamage(damage); }
+  void AddDamage(const Damage& damage) {
+    state_.AddDamage(damage);
+    ++damage_found_;
+  }
+  uint64_t damage_found() const { return damage_found_; }  // how often, since the log was opened
   void RemoveDamage(const OffsetRange& range) { state_.RemoveDamage(range); }
   void SetEndInDoubt(bool in_doubt) { state_.end_in_doubt = in_doubt; }
   void RestoreProducers(const ProducerTable& found) { state_.producers.RestoreLost(found); }
@@ -139,6 +143,7 @@ class SegmentList {
   PartitionDirectory* const directory_;
   const TopicSettings* const settings_;
   LogState state_;
+  uint64_t damage_found_ = 0;
   bool index_unloaded_ = false;  // state_.index is empty, and the checkpoint has it
   bool active_sealed_ = false;
   bool may_be_in_sockets_ = false;  // a segment was large enough for ReadInPlace before a truncation

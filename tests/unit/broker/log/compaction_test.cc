@@ -236,6 +236,25 @@ TEST_F(CompactionTest, ACorruptBaseOffsetRemovesNoRecord) {
   EXPECT_EQ(harness_->disk.Contents(segment), corrupt);
 }
 
+TEST_F(CompactionTest, ThePauseAfterAFailedPassEndsWhenTheDamageIsFound) {
+  harness_->Open();
+  for (int i = 0; i < 100; ++i) Put("key", "v");
+  std::vector<std::string> segments = harness_->disk.Files("/logs/t-0/");
+  std::erase_if(segments, [](const std::string& path) { return !path.ends_with(".log"); });
+  harness_->disk.FlipBit(segments[1], 0, 0);
+  const size_t before = harness_->disk.Contents(segments[0]).size();
+  ASSERT_TRUE(Compact());
+  ASSERT_FALSE(Compact());
+  harness_->log->DistrustPageCache();
+  for (int64_t offset = 0; offset < 100; ++offset) {
+    std::string bytes;
+    harness_->log->Read(offset, 100, 1, true, &bytes).IgnoreError();
+  }
+  ASSERT_GT(harness_->log->damaged_from(), 0);
+  ASSERT_TRUE(Compact());
+  EXPECT_LT(harness_->disk.Contents(segments[0]).size(), before);
+}
+
 TEST_F(CompactionTest, OnlyCommittedAndOldEnoughSegmentsAreTouched) {
   harness_->settings.min_compaction_lag_ms = 500;
   harness_->Open();
