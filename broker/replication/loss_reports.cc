@@ -97,7 +97,7 @@ void ReportOutdatedDisk(const Partition& partition, const std::string& event) {
   partition.directory()->losses()->Report(std::move(loss));
 }
 
-void ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end) {
+bool ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end, bool accepted) {
   // Retention may raise `from`.
   cluster::Loss loss =
       LossAt(cluster::kCorruptRecordsLoss, kNoBroker, partition.topic_id(), {partition.name(), from, end},
@@ -107,7 +107,9 @@ void ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end)
                              " are corrupt or missing, and no other replica has them. Consumers stop there: check the "
                              "disks, and see `synod topic accept-gaps ",
                              partition.name().topic, "`");
-  partition.directory()->losses()->Report(std::move(loss));
+  if (accepted) loss.reason = "these records were corrupt or missing, and `synod topic accept-gaps` gave them up";
+  loss.acknowledged = accepted;
+  return partition.directory()->losses()->Report(std::move(loss));
 }
 
 void ReportDoubtfulEnd(const Partition& partition, int64_t end, const cluster::LogPosition& known) {

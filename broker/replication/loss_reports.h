@@ -26,8 +26,9 @@ void ReportShortLog(const Partition& partition, const cluster::LogPosition& know
 void ReportCorruptWal(const Partition& partition);
 // It leads although its log directory is an earlier copy (B40). `event` names that copy.
 void ReportOutdatedDisk(const Partition& partition, const std::string& event);
-// It leads, and no replica has these records. Every leader reports them as the same loss.
-void ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end);
+// It leads, and no replica has these records. Every leader reports them as the same loss. `accepted`: an operator has
+// given them up. Returns whether the report is durable.
+bool ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end, bool accepted = false);
 // It leads although its log, which was opened with `end`, may have been longer. `known` as for ReportShortLog.
 void ReportDoubtfulEnd(const Partition& partition, int64_t end, const cluster::LogPosition& known);
 // Every replica is missing or empty in leader epoch `epoch` (B10). `committed`: a high watermark, or -1.

@@ -8,6 +8,7 @@
 #include "broker/log/placeholder.h"
 #include "broker/protocol/peer_client.h"
 #include "broker/replication/log_damage.h"
+#include "broker/replication/loss_reports.h"
 
 namespace synod::broker::replication {
 namespace {
@@ -117,7 +118,12 @@ void ReplicaRepair::OnFetched(BrokerId source, const RangeFetch::Outcome& outcom
   switch (outcome.result) {
     case RangeFetch::Result::kWritten:
       last_source_ = source;
-      repaired_from_ = repaired_from_ < 0 ? range_.from : std::min(repaired_from_, range_.from);
+      // What no replica had comes as a filler, which says nothing about this disk.
+      if (std::ranges::none_of(gaps_, [this](const Gap& gap) {
+            return gap.unheard.empty() && gap.range.from <= range_.from && range_.to <= gap.range.to;
+          })) {
+        repaired_from_ = repaired_from_ < 0 ? range_.from : std::min(repaired_from_, range_.from);
+      }
       return NextRange();
     case RangeFetch::Result::kChanged:
       cursor_ = 0;
@@ -140,6 +146,7 @@ void ReplicaRepair::OnNobodyDelivered() {
       std::ranges::find_if(accepted_, [from](const auto& range) { return range.from <= from && from < range.to; });
   if (accepted == accepted_.end()) return AddGap();
   const log::OffsetRange given_up{from, std::min(gap_.range.to, accepted->to)};
+  if (!ReportCorruptRecords(partition_, given_up.from, given_up.to, /*accepted=*/true)) return AddGap();
   fetch_.Fill(given_up, [this, given_up](const RangeFetch::Outcome& outcome) {
     obstacle_ = std::string(outcome.why.message());
     if (!obstacle_.empty()) return AddGap();

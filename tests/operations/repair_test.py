@@ -11,6 +11,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests.harness.coordinator_clients import await_audit
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.kafka_requests import produce_request
 from tests.harness.kafka_wire import Connection, batch, errors
@@ -193,6 +194,21 @@ def test_a_record_that_no_replica_has_costs_only_itself(site):
     site.synod("topic", "verify", TOPIC)
     site.synod("loss", "acknowledge", "--all")
     wait(lambda: site.synod("health", code=None).returncode == 0, "health is ok")
+
+
+def test_a_gap_that_is_accepted_at_once_is_listed_and_audited(site):
+    start_cluster(site, settings={"synod.audit.enable": "true"})
+    for value in "first", "second", "third":
+        site.synod("produce", TOPIC, value)
+    for broker in site.brokers.values():
+        flip_value(broker, b"second")
+    site.synod("topic", "verify", TOPIC, code=1)
+    site.synod("topic", "accept-gaps", TOPIC, "--execute")
+    [loss] = map(json.loads, wait(lambda: site.synod("--json", "loss", "list").stdout, "the loss is listed").splitlines())
+    assert loss["acknowledged"] and [(each["from_offset"], each["end_offset"]) for each in loss["partitions"]] == [(1, 2)]
+    await_audit(Path(site.broker(state(site)["leader"]).data, "audit.log"), operation="AcceptGaps")
+    site.synod("topic", "verify", TOPIC)
+    assert [metric(broker, "repairs_total") for broker in site.brokers.values()] == [0, 0, 0]
 
 
 def test_the_scrubber_repairs_what_nobody_reads(site):

@@ -114,7 +114,7 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::AlterClientQuotasRequest>(),
     RuleOf<protocol::AlterUserScramCredentialsRequest>(),
     ClusterRow<protocol::VerifyReplicasRequest, AclOperation::kAlter>(),
-    ClusterRow<protocol::AcceptGapsRequest, AclOperation::kAlter>(),
+    RuleOf<protocol::AcceptGapsRequest>(),
     ClusterRow<protocol::DescribeLogDirsRequest, AclOperation::kDescribe>(),
     ClusterRow<protocol::ListPartitionReassignmentsRequest, AclOperation::kDescribe>(),
     ClusterRow<protocol::DescribeAclsRequest, AclOperation::kDescribe>(),

@@ -64,6 +64,7 @@ void Authorize(Caller& caller, Call<protocol::DescribeTopicPartitionsRequest>& c
 void Authorize(Caller& caller, Call<protocol::UnregisterBrokerRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AlterReplicaLogDirsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::ElectLeadersRequest>& call);
+void Authorize(Caller& caller, Call<protocol::AcceptGapsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::AlterPartitionReassignmentsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::CreateAclsRequest>& call);
 void Authorize(Caller& caller, Call<protocol::DeleteAclsRequest>& call);

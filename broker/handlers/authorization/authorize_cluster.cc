@@ -124,6 +124,19 @@ void Authorize(Caller& caller, Call<protocol::AlterPartitionReassignmentsRequest
   call.respond(response);
 }
 
+void Authorize(Caller& caller, Call<protocol::AcceptGapsRequest>& call) {
+  using Response = protocol::AcceptGapsResponse;
+  if (!caller.Require(AclOperation::kAlter, ResourceType::kCluster))
+    return call.respond(Response{.error_code = Code(ErrorCode::kClusterAuthorizationFailed)});
+  if (call.request.accepted.empty()) return Proceed(call);
+  Proceed(call, [caller, topic = call.request.topic, partition = call.request.partition](const Response& response) {
+    // The command repeats its request until the gaps are gone.
+    if (response.error_code != 0 || !response.gaps.empty())
+      caller.Audit(ResourceText(ResourceType::kTopic, topic), response.error_code,
+                   absl::StrCat("partition ", partition));
+  });
+}
+
 void Authorize(Caller& caller, Call<protocol::CreateAclsRequest>& call) {
   AuthorizeAdministration(caller, call, AclOperation::kAlter,
                           [](Caller& who, const auto& request, const auto& response) {
