@@ -23,7 +23,7 @@ std::string ExplainTimeout(const std::string& name, const kafka::Topic& topic, k
     if (partition.in_sync.size() < std::min(needed, partition.replicas.size()))
       return absl::StrCat("partition ", id, " has fewer in-sync replicas than min.insync.replicas; see `synod health`");
   }
-  return "a topic takes no records while a link copies it (`synod link list`) or its disk is full (`synod health`)";
+  return "its followers may be cut off or its disk full (`synod health`), or a link may copy it (`synod link list`)";
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "broker/model/record_batch.h"
 #include "broker/tools/console/record_json.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
@@ -163,6 +164,10 @@ absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicParti
   absl::StatusOr<std::string> batch = cluster.fetch_connections().Submit(leader, query).Take();
   if (!batch.ok())
     return absl::Status(batch.status().code(), absl::StrCat("cannot read ", name, ": ", batch.status().message()));
+  if (!batch->empty() && !broker::ChecksumMatches(*batch)) {
+    return absl::UnavailableError(absl::StrCat("cannot read ", name, ": the checksum of offset ", offset,
+                                               " does not match; `synod topic verify` repairs it"));
+  }
   StoredField stored;
   stored.batch_ = *std::move(batch);
   stored.offset_ = offset;

@@ -21,6 +21,10 @@ absl::Status BrokerError(int16_t code) {
   if (code == broker::Code(ErrorCode::kOffsetOutOfRange)) return absl::OutOfRangeError("the offset is out of range");
   if (code == broker::Code(ErrorCode::kTopicAuthorizationFailed))
     return absl::PermissionDeniedError("a Kafka ACL denies the request");
+  if (code == broker::Code(ErrorCode::kCorruptMessage))
+    return absl::AbortedError("every replica has lost the next records; see `synod topic accept-gaps`");
+  if (code == broker::Code(ErrorCode::kKafkaStorageError))
+    return absl::AbortedError("the broker cannot read the next records; see `synod health`");
   return absl::AbortedError(absl::StrCat("the broker answered with error code ", code));
 }
 
