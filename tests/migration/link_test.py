@@ -203,5 +203,23 @@ def test_c9_a_fault_stops_only_its_own_partitions(sites):
     west.wait_healthy("east", 4)
 
 
+def test_an_altered_record_is_not_copied(sites):
+    east, west = sites
+    east.create("orders")
+    east.produce("orders", ["intact"])
+    leader = json.loads(east.synod("get", "/brokers/topics/orders/partitions/0/state"))["leader"]
+    [segment] = Path(east.broker_data(leader), "orders-0").glob("*.log")
+    wait(lambda: b"intact" in segment.read_bytes(), "the record has reached the segment from the write-ahead log")
+    with segment.open("r+b") as file:
+        file.seek(segment.read_bytes().index(b"intact"))
+        file.write(b"I")
+    west.synod("link", "create", "east", "--topics", ".*", *west.source_file("east", east.bootstrap()))
+    wait(lambda: "checksum does not match" in west.synod("link", "describe", "east"), "the fault is named")
+    assert west.records("orders") == {}
+    east.synod("topic", "verify", "orders")
+    wait_for_copy(east, west, "orders")
+    assert [record[1] for record in west.records("orders").values()] == ["intact"]
+
+
 if __name__ == "__main__":
     sys.exit(run_pytest(__file__))

@@ -99,6 +99,13 @@ class Trial:
         self.machine.wait_for_login()
         self.machine.run("curl --fail --silent --retry 300 --retry-delay 1 --retry-all-errors 127.0.0.1:8090/caught-up")
         self.recovery_seconds = time.monotonic() - started
+        self.check_no_corruption()
+
+    def check_no_corruption(self):
+        """A cut tears only what was not synced, and that must not be taken for corruption (B47)."""
+        self.machine.run(f"{self.synod} broker verify 1")
+        reports = [line for line in self.machine.run("sudo cat /var/log/synod/broker.log").splitlines() if "corrupt" in line]
+        check(not reports, "the broker reports corruption:\n" + "\n".join(reports))
 
     def check_restore_point(self):
         listing = self.machine.run(f"sudo synod topic backup /mnt/b/topics --list --to-time '{self.restore_point}'")
