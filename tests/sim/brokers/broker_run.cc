@@ -253,7 +253,7 @@ class Cluster {
     const auto quiet = [this] { return WhyNotQuiet().empty(); };
     loop_.StepUntil(kSettlePhase, quiet);
     // A power cut can take the replicas of followers that never synced. No acknowledged record may be lost by this.
-    if (loop_.ok() && !quiet() && damage_.AcceptListedGaps()) loop_.StepUntil(kSettlePhase, quiet);
+    if (loop_.ok() && !quiet() && AcceptListedGaps(parts_, losses_)) loop_.StepUntil(kSettlePhase, quiet);
     while (loop_.ok() && !quiet()) {
       const std::optional<TopicPartition> given_up = faults_.GiveUpCorruptLastCopy();
       if (!given_up.has_value()) return loop_.Fail("not quiet long after the faults ended: " + WhyNotQuiet());

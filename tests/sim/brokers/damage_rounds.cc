@@ -42,17 +42,31 @@ Batches BatchesOf(const Partition& replica, std::string_view bytes, bool all) {
   return batches;
 }
 
-}  // namespace
-
-Partition* DamageRounds::Replica(BrokerId id, const TopicPartition& partition) const {
-  broker::node::Node* const node = parts_.broker(id).node();
+Partition* Replica(const RunParts& parts, BrokerId id, const TopicPartition& partition) {
+  broker::node::Node* const node = parts.broker(id).node();
   return node == nullptr ? nullptr : node->replicas()->Find(partition.topic, partition.partition);
 }
 
-Partition* DamageRounds::Leader(const TopicPartition& partition) const {
-  const BrokerId id = parts_.judge->states().states().at(partition).leader;
-  Partition* const replica = id == broker::kNoBroker ? nullptr : Replica(id, partition);
+Partition* Leader(const RunParts& parts, const TopicPartition& partition) {
+  const BrokerId id = parts.judge->states().states().at(partition).leader;
+  Partition* const replica = id == broker::kNoBroker ? nullptr : Replica(parts, id, partition);
   return replica != nullptr && replica->role() == Partition::Role::kLeader ? replica : nullptr;
+}
+
+}  // namespace
+
+bool AcceptListedGaps(const RunParts& parts, const LossChecker& losses) {
+  bool accepted = false;
+  for (const auto& [partition, state] : parts.judge->states().states()) {
+    Partition* const leader = Leader(parts, partition);
+    if (leader == nullptr || !losses.Find(partition, broker::cluster::kCorruptRecordsLoss).has_value()) continue;
+    for (const auto& gap : leader->damage().repair().Gaps()) {
+      leader->damage().repair().Accept(gap.range);
+      parts.truth->OnGapAccepted(partition, gap.range.from, gap.range.to);
+      accepted = true;
+    }
+  }
+  return accepted;
 }
 
 void DamageRounds::KillAll() {
@@ -80,7 +94,7 @@ void DamageRounds::Verify(const std::vector<TopicPartition>& partitions) {
   const auto each_replica = [&](const auto& visit) {
     for (const TopicPartition& partition : partitions) {
       for (const BrokerId id : parts_.judge->ReplicasOf(partition)) {
-        if (!visit(parts_.broker(id), Replica(id, partition)))
+        if (!visit(parts_.broker(id), Replica(parts_, id, partition)))
           return absl::StrCat(partition.ToString(), " of broker ", id.value());
       }
     }
@@ -112,11 +126,12 @@ bool DamageRounds::AwaitRepairs(const std::vector<TopicPartition>& partitions) {
     for (const TopicPartition& partition : partitions) {
       const std::vector<BrokerId> replicas = parts_.judge->ReplicasOf(partition);
       for (const BrokerId id : replicas) {
-        const Partition* const replica = Replica(id, partition);
+        const Partition* const replica = Replica(parts_, id, partition);
         if (replica == nullptr || replica->log()->damaged_from() >= 0)
           return absl::StrCat(partition.ToString(), " of broker ", id.value());
       }
-      if (Leader(partition) == nullptr || parts_.judge->states().states().at(partition).isr.size() < replicas.size())
+      if (Leader(parts_, partition) == nullptr ||
+          parts_.judge->states().states().at(partition).isr.size() < replicas.size())
         return partition.ToString() + " is under-replicated";
     }
     return std::string();
@@ -128,7 +143,8 @@ void DamageRounds::DamageAllReplicas(const std::vector<TopicPartition>& partitio
   for (const TopicPartition& partition : partitions) {
     int64_t& end = ends[partition] = INT64_MAX;
     for (const BrokerId id : parts_.judge->ReplicasOf(partition))
-      end = std::min(end, Replica(id, partition) == nullptr ? 0 : Replica(id, partition)->high_watermark());
+      end = std::min(end,
+                     Replica(parts_, id, partition) == nullptr ? 0 : Replica(parts_, id, partition)->high_watermark());
   }
   parts_.loop->Say("all replicas are damaged");
   KillAll();
@@ -138,28 +154,15 @@ void DamageRounds::DamageAllReplicas(const std::vector<TopicPartition>& partitio
   if (!AwaitRepairs(partitions)) return;
   for (const auto& [partition, end] : ends) {
     for (const BrokerId id : parts_.judge->ReplicasOf(partition)) {
-      if (!parts_.broker(id).Bytes(partition, Replica(id, partition)->log()->end_offset()).has_value())
+      if (!parts_.broker(id).Bytes(partition, Replica(parts_, id, partition)->log()->end_offset()).has_value())
         return parts_.loop->Fail(absl::StrCat("the scrubber of broker ", id.value(), " has missed damage in ",
                                               partition.ToString(), " (B46)"));
     }
   }
 }
 
-bool DamageRounds::AcceptListedGaps() {
-  bool accepted = false;
-  for (const auto& [partition, state] : parts_.judge->states().states()) {
-    Partition* const leader = Leader(partition);
-    if (leader == nullptr || !losses_.Find(partition, broker::cluster::kCorruptRecordsLoss).has_value()) continue;
-    for (const auto& gap : leader->damage().repair().Gaps()) {
-      leader->damage().repair().Accept(gap.range);
-      accepted = true;
-    }
-  }
-  return accepted;
-}
-
 void DamageRounds::LoseBatchEverywhere(const TopicPartition& partition) {
-  const Partition* const first_leader = Leader(partition);
+  const Partition* const first_leader = Leader(parts_, partition);
   if (first_leader == nullptr || !first_leader->log()->open_transactions().empty()) return;
   const int64_t end = first_leader->log()->end_offset();
   const std::string bytes = parts_.broker(first_leader->leader()).Bytes(partition, end).value_or("");
@@ -188,9 +191,9 @@ void DamageRounds::LoseBatchEverywhere(const TopicPartition& partition) {
   if (!listed ||
       !parts_.loop->Await(kRepairTimeout, "an accepted gap stays (B45)",
                           [&] {
-                            Partition* const leader = Leader(partition);
+                            Partition* const leader = Leader(parts_, partition);
                             if (leader == nullptr) return "there is no leader";
-                            AcceptListedGaps();
+                            AcceptListedGaps(parts_, losses_);
                             return leader->log()->damaged_from() < 0 ? "" : "the leader is damaged";
                           }) ||
       !AwaitRepairs({partition})) {
@@ -203,14 +206,14 @@ void DamageRounds::LoseBatchEverywhere(const TopicPartition& partition) {
   copier.LoseDirectory(partition, parts_.judge->states().states().at(partition));
   copier.Start();
   if (!parts_.loop->Await(kRepairTimeout, "a filler is not copied (B45)", [&] {
-        const Partition* const replica = Replica(BrokerId(copier.id()), partition);
+        const Partition* const replica = Replica(parts_, BrokerId(copier.id()), partition);
         return replica == nullptr || replica->log()->end_offset() < end ? "the log is short"
                                                                         : parts_.judge->Unsettled();
       })) {
     return;
   }
   for (const BrokerId id : replicas) {
-    const Partition& replica = *Replica(id, partition);
+    const Partition& replica = *Replica(parts_, id, partition);
     const Batches found = BatchesOf(replica, parts_.broker(id).Bytes(partition, end).value_or(""), /*all=*/false);
     Batches wrong;
     std::ranges::set_symmetric_difference(found, expected, std::inserter(wrong, wrong.end()));

@@ -10,6 +10,9 @@
 
 namespace synod::sim {
 
+// As an operator does who finds them in the list of losses. False: there is none.
+bool AcceptListedGaps(const RunParts& parts, const LossChecker& losses);
+
 // The rounds need a cluster without other faults, in which every replica is in sync and intact.
 class DamageRounds {
  public:
@@ -23,8 +26,6 @@ class DamageRounds {
   // join the ISR. After the operator has accepted the gap, every replica must have all other committed records, no
   // aborted one and no open transaction. Nobody may write to the partition meanwhile.
   void LoseBatchEverywhere(const broker::TopicPartition& partition);
-  // As an operator does who finds them in the list of losses. False: there is none.
-  bool AcceptListedGaps();
 
  private:
   void KillAll();
@@ -33,8 +34,6 @@ class DamageRounds {
   // Returns when the scrubbers have read all replicas.
   void Verify(const std::vector<broker::TopicPartition>& partitions);
   bool AwaitRepairs(const std::vector<broker::TopicPartition>& partitions);
-  broker::replication::Partition* Replica(broker::BrokerId id, const broker::TopicPartition& partition) const;
-  broker::replication::Partition* Leader(const broker::TopicPartition& partition) const;
 
   const RunParts parts_;
   LossChecker& losses_;

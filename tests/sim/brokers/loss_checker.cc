@@ -49,8 +49,12 @@ void LossChecker::SeeState(const TopicPartition& partition) {
   }
 }
 
-bool LossChecker::MayHaveLost(const cluster::Loss& loss, const TopicPartition& partition) {
+bool LossChecker::MayHaveLost(const cluster::Loss& loss, const cluster::LostRange& range) {
+  const TopicPartition& partition = range.partition;
   const std::string& kind = loss.kind;
+  const auto sole = sole_copies_.find(partition);
+  if (kind == cluster::kCorruptRecordsLoss && sole != sole_copies_.end() && range.from_offset >= sole->second)
+    return true;
   if (kind == cluster::kTopicVanishedLoss) return restores_ || vanished_.contains(partition.topic);
   if (kind == cluster::kLeftOutLoss) return restores_;
   if (kind == cluster::kShortLogLoss && restores_ && deleted_.contains(partition.topic)) return true;
@@ -70,7 +74,7 @@ void LossChecker::SeeLoss(const cluster::Loss& loss) {
                                         cluster::DescribeRanges(loss), ": ", loss.reason);
   parts_.loop->Say("a loss is reported: " + text);
   ++(*parts_.counts)["losses reported as " + loss.kind];
-  const auto possible = [&](const cluster::LostRange& range) { return MayHaveLost(loss, range.partition); };
+  const auto possible = [&](const cluster::LostRange& range) { return MayHaveLost(loss, range); };
   if (loss.ranges.empty() ? !restores_ : !std::ranges::all_of(loss.ranges, possible))
     parts_.loop->Fail("a loss is reported, but nothing can have been lost (B32): " + text);
 }

@@ -5,6 +5,7 @@
 // - Records were set aside after an election that had waited in vain for an absent replica, or that replaced an absent
 //   sole member of the ISR, which may have acknowledged records with acks=1. Such a loss must be marked as possible.
 //   If no client used acks=1, a broker that wrote the whole log and never crashed knows better, and must not list it.
+// - Corruption has hit records that only the sole member of the ISR had, and that were not acknowledged yet.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.
 #pragma once
@@ -36,6 +37,8 @@ class LossChecker {
   void ExpectOnlyAcksAll() { only_acks_all_ = true; }
   // Every replica is about to lose the same records.
   void ExpectLoss(const broker::TopicPartition& partition) { exposed_.insert(partition); }
+  // Only one replica has the records from `offset` on, and it has been damaged.
+  void ExpectGapFrom(const broker::TopicPartition& partition, int64_t offset) { sole_copies_[partition] = offset; }
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.
   std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;
@@ -43,7 +46,7 @@ class LossChecker {
  private:
   void SeeState(const broker::TopicPartition& partition);
   void SeeLoss(const broker::cluster::Loss& loss);
-  bool MayHaveLost(const broker::cluster::Loss& loss, const broker::TopicPartition& partition);
+  bool MayHaveLost(const broker::cluster::Loss& loss, const broker::cluster::LostRange& range);
 
   const RunParts parts_;
   const ClusterFacts& facts_;
@@ -53,6 +56,7 @@ class LossChecker {
   std::map<broker::TopicPartition, broker::BrokerId> superseded_;
   std::map<broker::TopicPartition, std::set<broker::BrokerId>> leaders_;  // so far
   std::map<broker::TopicPartition, std::vector<broker::BrokerId>> in_sync_;
+  std::map<broker::TopicPartition, int64_t> sole_copies_;  // see ExpectGapFrom
   std::set<std::string> vanished_;
   std::set<std::string> deleted_;  // a restore brings such a topic back without its records
   bool restores_ = false;

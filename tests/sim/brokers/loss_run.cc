@@ -12,6 +12,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/cluster_outage.h"
+#include "tests/sim/brokers/damage_rounds.h"
 #include "tests/sim/brokers/election_checker.h"
 #include "tests/sim/brokers/links/second_site.h"
 #include "tests/sim/brokers/loss_checker.h"
@@ -183,21 +184,22 @@ class LossRun {
     } else if (kind == 3) {
       Note("lost directories", victim);
       for (const auto& [partition, state] : judge_.states().states()) victim.LoseDirectory(partition, state);
-    } else if (kind < 6) {
-      Note("flipped header bits", victim);
-      for (const auto& [partition, state] : judge_.states().states()) {
-        // What one replica has committed alone cannot be repaired.
-        if (state.isr.size() > 1 || judge_.MinInSync(partition) > 1)
-          victim.FlipHeaderBit(partition, /*checkpointed=*/false);
-      }
-      rotted_ = true;
-    } else if (kind == 6) {
-      Note("logs without their first segments", victim);
-      for (const auto& [partition, state] : judge_.states().states()) {
-        if (state.isr.size() > 1 || judge_.MinInSync(partition) > 1) victim.LoseFirstSegments(partition);
-      }
-      rotted_ = true;
+    } else if (kind <= 6) {
+      Rot(victim, /*headers=*/kind < 6);
     }
+  }
+
+  void Rot(SimBroker& victim, bool headers) {
+    Note(headers ? "flipped header bits" : "logs without their first segments", victim);
+    for (const auto& [partition, state] : judge_.states().states()) {
+      // What one replica has committed alone cannot be repaired.
+      if (state.isr.size() <= 1 && judge_.MinInSync(partition) <= 1) continue;
+      const bool hit =
+          headers ? victim.FlipHeaderBit(partition, /*checkpointed=*/false) : victim.LoseFirstSegments(partition);
+      if (hit && state.isr == std::vector{broker::BrokerId(victim.id())})
+        losses_.ExpectGapFrom(partition, truth_.acknowledged_end(partition));
+    }
+    rotted_ = true;
   }
 
   void Note(const std::string& fault, const SimBroker& victim) {
@@ -265,7 +267,13 @@ class LossRun {
     if (shares_ != nullptr) shares_->Calm();
     if (second_site_ != nullptr) second_site_->Calm();
     for (const auto& producer : producers_) producer->Drain();
-    if (!loop_.Await(absl::Seconds(60), "not quiet long after the outage", [this] { return WhyNotQuiet(); })) return;
+    // A gap waits for the operator (B45). LossChecker fails the run if one is listed although a replica had the
+    // records.
+    const auto why_not_quiet = [this] {
+      if (rotted_) AcceptListedGaps(parts_, losses_);
+      return WhyNotQuiet();
+    };
+    if (!loop_.Await(absl::Seconds(60), "not quiet long after the outage", why_not_quiet)) return;
     judge_.JudgeLogs();
     if (shares_ != nullptr) shares_->Finish();
     FailOnViolation(parts_);

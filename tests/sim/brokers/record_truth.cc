@@ -79,6 +79,9 @@ void RecordTruth::JudgeLog(const TopicPartition& partition, const RecordLog& log
   for (size_t i = 0; i < streams_.size(); ++i) offsets[i].resize(streams_[i].records.size());
   int64_t next = start;
   for (const auto& [offset, value] : log) {
+    for (const auto& [from, to] : gaps_[partition]) {
+      if (from <= next && next < to) next = std::min(to, offset);
+    }
     if (offset != next++) return Violated(absl::StrCat(where, " has nothing at offset ", next - 1));
     const Name name = NameOf(value);
     if (name.stream >= streams_.size() || name.number >= streams_[name.stream].records.size() ||

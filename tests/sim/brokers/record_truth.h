@@ -47,6 +47,9 @@ class RecordTruth {
   // The guarantees allow that what was acknowledged so far from `offset` on is lost.
   void GiveUp(const TopicPartition& partition, int64_t offset);
 
+  // An operator has accepted a gap, so the log may lack these offsets. None of them may have been acknowledged or read.
+  void OnGapAccepted(const TopicPartition& partition, int64_t from, int64_t to) { gaps_[partition][from] = to; }
+
   // No fault follows the first record of a stream with acks=1, so none of its records may be lost (B41).
   void ExpectOnlyPlannedHandovers() { only_handovers_ = true; }
 
@@ -78,6 +81,7 @@ class RecordTruth {
   std::vector<Stream> streams_;
   std::map<TopicPartition, int64_t> acknowledged_end_;
   std::map<TopicPartition, RecordLog> seen_;
+  std::map<TopicPartition, std::map<int64_t, int64_t>> gaps_;  // their ends, by their first offsets
   bool only_handovers_ = false;
   uint64_t read_ = 0;
   uint64_t acknowledged_ = 0;
