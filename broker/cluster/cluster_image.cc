@@ -52,6 +52,7 @@ struct ClusterImage::Parts {
   std::map<TopicId, std::string> names;
   std::set<std::string> unreadable;  // topics
   std::map<TopicPartition, PartitionState> homeless;
+  std::map<TopicPartition, LeaderEpoch> unassigned_in;  // only while that epoch lasts
   std::map<std::string, Config> topic_configs;
   std::map<std::string, Config> broker_configs;
   std::map<std::string, Config> client_configs;
@@ -71,6 +72,8 @@ struct ClusterImage::Parts {
 
   // Takes in one znode. nullopt and an error become the same: there is none.
   void Take(const ZnodeChange& change, ImageDelta* delta);
+  // After a batch of changes.
+  void NoteUnassigned(const ClusterImage& image, const ImageDelta& delta);
 
  private:
   // The value of `change`, or nullptr: gone, or not to be understood (a problem then).
@@ -367,6 +370,19 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   }
 }
 
+void ClusterImage::Parts::NoteUnassigned(const ClusterImage& image, const ImageDelta& delta) {
+  if (unassigned_in.empty() && delta.unassigned.empty()) return;
+  for (const TopicPartition& name : delta.partitions) {
+    const PartitionInfo* const partition = image.partition(name);
+    if (partition != nullptr && partition->state.has_value() &&
+        (delta.unassigned.contains(name) || image.unassigned_in(name) == partition->state->leader_epoch)) {
+      unassigned_in[name] = partition->state->leader_epoch;
+    } else {
+      unassigned_in.erase(name);
+    }
+  }
+}
+
 ClusterImage::ClusterImage() : parts_(std::make_unique<Parts>()) {}
 ClusterImage::~ClusterImage() = default;
 
@@ -374,6 +390,7 @@ ImageDelta ClusterImage::Apply(const std::vector<ZnodeChange>& changes, int64_t 
   ImageDelta delta;
   for (const ZnodeChange& change : changes) parts_->Take(change, &delta);
   parts_->zxid = std::max(parts_->zxid, zxid);
+  parts_->NoteUnassigned(*this, delta);
   delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
@@ -392,6 +409,7 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
   for (const ZnodeChange& change : gone) parts_->Take(change, &delta);
   for (const ZnodeChange& node : nodes) parts_->Take(node, &delta);
   parts_->zxid = zxid;
+  parts_->NoteUnassigned(*this, delta);
   delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
@@ -421,6 +439,11 @@ const PartitionInfo* ClusterImage::partition(const TopicPartition& partition) co
   const bool there = known != nullptr && partition.partition >= 0 &&
                      partition.partition < static_cast<int32_t>(known->partitions.size());
   return there ? &known->partitions[partition.partition] : nullptr;
+}
+
+std::optional<LeaderEpoch> ClusterImage::unassigned_in(const TopicPartition& partition) const {
+  const LeaderEpoch* const epoch = Find(parts_->unassigned_in, partition);
+  return epoch == nullptr ? std::nullopt : std::optional(*epoch);
 }
 
 const ControllerInfo& ClusterImage::controller() const { return parts_->controller; }

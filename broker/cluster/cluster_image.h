@@ -292,6 +292,9 @@ class ClusterImage {
   // It is there, and its znode does not parse: nothing is to be concluded from what topic() says.
   bool unreadable(const std::string& topic) const;
   const PartitionInfo* partition(const TopicPartition& partition) const;
+  // The present leader epoch, if a replica was unassigned in it (B21). Every broker notes this, because any of them may
+  // be the next controller.
+  std::optional<LeaderEpoch> unassigned_in(const TopicPartition& partition) const;
   const ControllerInfo& controller() const;
   const GroupSlot& group_slot(int32_t slot) const;  // 0 .. kGroupSlots - 1
   // Overrides as text. Of a topic; of a broker ("1") or all of them ("<default>").

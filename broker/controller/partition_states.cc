@@ -81,16 +81,7 @@ PartitionStates::PartitionStates(Mandate* mandate, const cluster::ClusterImage* 
 void PartitionStates::OnImage(const cluster::ImageDelta& delta) {
   if (delta.features || !delta.brokers.empty())
     agrees_starts_ = cluster::IsInForce(*image_, cluster::kAgreedStartFeature);
-  for (const TopicPartition& name : delta.partitions) {
-    const PartitionInfo* partition = image_->partition(name);
-    const bool has_state = partition != nullptr && partition->state.has_value();
-    if (has_state && delta.unassigned.contains(name)) {
-      unassigned_in_[name] = partition->state->leader_epoch;
-    } else if (!has_state || !NeedsNewEpoch(name, *partition->state)) {
-      unassigned_in_.erase(name);
-    }
-    Examine(name, false);
-  }
+  for (const TopicPartition& name : delta.partitions) Examine(name, false);
   for (const BrokerId broker : delta.brokers) {
     for (const TopicPartition& name : index_->Of(broker)) {
       const PartitionInfo* partition = image_->partition(name);
@@ -150,11 +141,6 @@ bool PartitionStates::Held(const TopicPartition& partition) const {
          (info->state.has_value() ? info->state->version : -1) == hold->second.version;
 }
 
-bool PartitionStates::NeedsNewEpoch(const TopicPartition& name, const PartitionState& state) const {
-  const auto found = unassigned_in_.find(name);
-  return found != unassigned_in_.end() && found->second == state.leader_epoch;
-}
-
 PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool preferred) const {
   const PartitionInfo* partition = image_->partition(name);
   if (partition == nullptr || image_->topic(name.topic)->deleting || !image_->trusted(name)) return {};
@@ -165,7 +151,7 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
   ElectionRules rules;
   rules.preferred =
       preferred || asked.preferred.count(name) != 0 || partition->state->successor == partition->replicas.front();
-  rules.new_epoch = NeedsNewEpoch(name, *partition->state) || partition->state->leader_epoch < floor;
+  rules.new_epoch = image_->unassigned_in(name).has_value() || partition->state->leader_epoch < floor;
   rules.epoch_floor = floor;
   rules.compare_logs = compares_logs_;
   rules.requested = asked.unclean.count(name) != 0;

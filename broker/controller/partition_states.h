@@ -76,7 +76,6 @@ class PartitionStates {
   void Examine(const TopicPartition& partition, bool urgent);
   void ExamineTopic(const std::string& name);
   bool Held(const TopicPartition& partition) const;
-  bool NeedsNewEpoch(const TopicPartition& name, const cluster::PartitionState& state) const;
   Decision Next(const TopicPartition& name, bool preferred) const;
   // For a partition without a leader. False: there are no logs to compare.
   bool Compare(const TopicPartition& name, const ElectionRules& rules, bool unclean, Decision* decision) const;
@@ -105,8 +104,7 @@ class PartitionStates {
   absl::btree_set<TopicPartition> queue_;
   absl::btree_set<TopicPartition> preferred_;
   absl::btree_map<TopicPartition, Hold> holds_;
-  absl::btree_map<TopicPartition, BrokerId> unclean_logged_;    // new leaders, until their write is done
-  absl::btree_map<TopicPartition, LeaderEpoch> unassigned_in_;  // the epoch in which it lost a replica (B21)
+  absl::btree_map<TopicPartition, BrokerId> unclean_logged_;  // new leaders, until their write is done
   absl::btree_map<TopicPartition, TimedWait> waits_;
   uint64_t waits_begun_ = 0;
   size_t batch_size_;
