@@ -9,6 +9,7 @@
 #include "broker/log/recovery.h"
 #include "broker/model/record_batch.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/log.h"
 #include "tests/sim/brokers/sim_broker.h"
 
 namespace synod::sim {
@@ -140,7 +141,11 @@ int SimBroker::DamageShare(const TopicPartition& partition, const Share& share) 
       if (batch.next_offset() > share.end || batch.base_offset % share.modulus != share.remainder ||
           !random_.OneIn(odds))
         continue;
-      disk->FlipBit(segment.path, position + random_.Below(batch.size_bytes()), static_cast<int>(random_.Below(8)));
+      const int bit = static_cast<int>(random_.Below(8));
+      const size_t byte = random_.Below(batch.size_bytes());
+      SLOG_INFO("{}: flipping bit {} of byte {} of the batch with offsets {} to {}", segment.path, bit, byte,
+                batch.base_offset, batch.last_offset());
+      disk->FlipBit(segment.path, position + byte, bit);
       ++faults;
     }
   }
