@@ -59,6 +59,7 @@ struct CompactionPlan {
   AbortedIndex aborted;
   std::vector<int64_t> last_markers;   // sorted offsets of the markers that are kept for their producers
   int64_t purged_offset = 0;           // the log's
+  uint64_t damage_found = 0;           // see SegmentList
   bool removed_markers = false;        // set by Run
   int64_t tombstones_expire_ms = -1;   // set by Run: when the last unexpired tombstone expires; -1: none is left
   int64_t last_held_tombstone = -1;    // set by Run: the offset of the last expired one that it had to keep

@@ -47,6 +47,9 @@ absl::StatusOr<CompactionInstall::Effect> CompactionInstall::ComputeEffect() con
   if (plan_->removed_markers && plan_->purged_offset != parts_.purged.value())
     return absl::AbortedError("the purged offset changed during the pass");
   const bool repairs = plan_->draft.has_value();
+  // The pass may have copied a field that no checksum covers before it was repaired.
+  if (!repairs && plan_->damage_found != parts_.segments.damage_found())
+    return absl::AbortedError("corrupt records were found during the pass");
   if (repairs && (plan_->draft->expired() || !IsUnchanged(plan_->groups.front())))
     return absl::AbortedError("the segment changed during its repair");
   Effect effect{{}, plan_->cleaned_offset, parts_.purged.value(), parts_.rewind.value()};

@@ -100,6 +100,7 @@ std::optional<PartitionLog::Compaction> LogCompactor::Begin(int64_t stable_offse
   plan->aborted = segments_.state().transactions.aborted();
   plan->last_markers = segments_.state().transactions.LastMarkerOffsets();
   plan->purged_offset = purged_.value();
+  plan->damage_found = damage_found_;
   return PartitionLog::Compaction{[plan] { return plan->Run(); },
                                   [this, plan](const absl::Status& status) { return Finish(plan, status); }};
 }

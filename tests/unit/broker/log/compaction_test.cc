@@ -255,6 +255,23 @@ TEST_F(CompactionTest, ThePauseAfterAFailedPassEndsWhenTheDamageIsFound) {
   EXPECT_LT(harness_->disk.Contents(segments[0]).size(), before);
 }
 
+TEST_F(CompactionTest, APassDuringWhichDamageIsFoundIsNotInstalled) {
+  harness_->Open();
+  for (int i = 0; i < 100; ++i) Put("key", "v");
+  harness_->log->WantCheckpoint();
+  harness_->Sync();
+  auto compaction = harness_->log->BeginCompaction(100, harness_->now);
+  ASSERT_TRUE(compaction.has_value());
+  const absl::Status ran = compaction->run();
+  const std::string segment = "/logs/t-0/00000000000000000000.log";
+  harness_->disk.FlipBit(segment, 30, 0);
+  const std::string corrupt = harness_->disk.Contents(segment);
+  std::string bytes;
+  ASSERT_TRUE(absl::IsDataLoss(harness_->log->Read(0, 100, 1, true, &bytes).status()));
+  harness_->Install(*compaction, ran).IgnoreError();
+  EXPECT_TRUE(harness_->disk.Contents(segment) == corrupt);
+}
+
 TEST_F(CompactionTest, OnlyCommittedAndOldEnoughSegmentsAreTouched) {
   harness_->settings.min_compaction_lag_ms = 500;
   harness_->Open();
