@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <limits>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -68,8 +67,6 @@ struct ReplicaReport {
   std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark
   StoredStart stored_start = {};                 // for a recovery
   bool outdated = false;                         // its disk is an earlier copy, and it has not been in sync since (B40)
-  // For a recovery: the records after it are neither synced nor acknowledged, so a crash may take them.
-  std::optional<LogPosition> unsynced_from = {};
   bool operator==(const ReplicaReport&) const = default;
 };
 

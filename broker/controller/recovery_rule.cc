@@ -174,9 +174,8 @@ class RecoveryRule {
       state.registrations[id] = brokers_.at(id).registration;
     }
     // With a position, its log is compared after a restart, in case its disk is then an old one (B26).
-    const cluster::ReplicaReport& log = ReportOf(leader);
     if (state.isr.size() == 1 && replicas.size() > 1 && HasSoundRecords(leader))
-      state.alone_at = log.unsynced_from.value_or(cluster::LogPosition{log.last_epoch, log.end_offset});
+      state.alone_at = {ReportOf(leader).last_epoch, ReportOf(leader).end_offset};
     state.recovered.epoch = state.leader_epoch;
     for (const auto& [id, report] : reports_) {
       // A log that is a whole gap behind missed an earlier recovery, which may have left it out.

@@ -188,6 +188,8 @@ class Partition {
   void LogInfo(std::string kind, std::string detail);
   // `done` runs when everything that the log holds now is on the disk; dropped with the partition.
   void Sync(absl::AnyInvocable<void()> done);
+  // Whether all its records are on the disk. If not, they will be soon.
+  bool EnsureSynced() { return replica_log_.syncs().CatchUp(); }
   // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33).
   void CheckpointIfDue();
   // Applies ReplicaStart::Retain, and makes the next start quick if the log has grown.

@@ -48,6 +48,12 @@ void ReplicaSyncs::SyncAfterJournal() {
   for (absl::AnyInvocable<void()>& done : std::exchange(held_, {})) partition_->Sync(std::move(done));
 }
 
+bool ReplicaSyncs::CatchUp() {
+  if (partition_->IsSynced()) return true;
+  if (!std::exchange(catching_up_, true)) partition_->Sync([this] { catching_up_ = false; });
+  return false;
+}
+
 void ReplicaSyncs::SyncStart() {
   if (partition_->log()->synced_start_offset() == partition_->log()->start_offset()) return;
   // The first sync writes the checkpoint, and the second makes its name durable.

@@ -28,6 +28,8 @@ class ReplicaSyncs {
   // The log's synced offset, without the batches that wait for the journal. A sync that was requested before they were
   // appended may have covered them, but recovery would still truncate them (B33).
   int64_t DurableOffset() const;
+  // Whether the whole log is synced. If not, it sees to it that a sync is under way.
+  bool CatchUp();
   void SyncStart();
   // Stores a start offset that did not fit before. Returns whether a sync is needed to store new leader epochs.
   bool RequestCheckpoint();
@@ -45,6 +47,7 @@ class ReplicaSyncs {
   const std::function<void()> on_start_synced_;
   std::vector<absl::AnyInvocable<void()>> held_;                                 // while AwaitsJournal()
   std::pair<LeaderEpoch, LeaderEpoch> checkpointed_epochs_{kNoEpoch, kNoEpoch};  // the replica's, and its last batch's
+  bool catching_up_ = false;
   TaskScope scope_;
 };
 

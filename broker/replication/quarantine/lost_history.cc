@@ -84,9 +84,11 @@ bool LostHistory::LeftOut(const Partition& partition) const {
          LeftOut(partition.name(), partition.topic_id(), partition.log()->last_epoch());
 }
 
-void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_id,
+bool LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_id,
                               cluster::ReplicaReport* report) const {
   if (Partition* const partition = parts_.hosted->Find(topic_id, name.partition)) {
+    // The election stores the end of the log, and a crash must not take it back.
+    if (!partition->EnsureSynced()) return false;
     partition->OnCandidate();
     report->last_epoch = partition->log()->last_epoch();
     report->end_offset = partition->log()->end_offset();
@@ -98,10 +100,7 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
     report->stored_start = partition->log()->stored_start();
     report->outdated = parts_.outdated->Contains(topic_id, name.partition);
-    const int64_t kept = std::max(partition->own_offset(), partition->unacknowledged_from());
-    if (partition->unacknowledged_from() >= 0 && kept < report->end_offset)
-      report->unsynced_from = {kept > report->start_offset ? partition->log()->EpochAt(kept - 1) : kNoEpoch, kept};
-    return;
+    return true;
   }
   for (const auto& directory : *parts_.directories) {
     const Quarantine::Contents& quarantined = directory->quarantine()->contents();
@@ -112,6 +111,7 @@ void LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->damaged = log->second.end_offset < 0;
     report->stored_start = log->second.stored_start;
   }
+  return true;
 }
 
 void LostHistory::CheckInvariants() const {

@@ -63,7 +63,7 @@ class LostHistory {
 
  private:
   const cluster::JournalEntry& Latest(const TopicPartition& name, const TopicId& topic_id) const;
-  void DescribeLog(const TopicPartition& name, const TopicId& topic_id, cluster::ReplicaReport* report) const;
+  bool DescribeLog(const TopicPartition& name, const TopicId& topic_id, cluster::ReplicaReport* report) const;
 
   const Parts parts_;
   RecoveryReporter reporter_;

@@ -79,7 +79,7 @@ void RecoveryReporter::Schedule(absl::Duration delay) {
   }));
 }
 
-std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std::string& name) const {
+std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std::string& name, bool* unsynced) const {
   const cluster::TopicInfo* topic = parts_.image->topic(name);
   if (topic == nullptr || topic->deleting) return std::nullopt;
   cluster::RecoveryReport report;
@@ -99,11 +99,10 @@ std::optional<cluster::RecoveryReport> RecoveryReporter::WantedReport(const std:
     report.zxid = std::max(report.zxid, parts_.image->untrusted_since(partition));
     cluster::ReplicaReport replica;
     if (!trusted) replica.entry = parts_.directories->journal().Latest({topic->id, partition.partition});
-    parts_.describe(partition, topic->id, &replica);
+    *unsynced |= !parts_.describe(partition, topic->id, &replica);
     // A log that is not open may still exist. One that is missing is marked in the state (B10).
     if (trusted && replica.end_offset < 0) replica.damaged = true;
     if (trusted) replica.stored_start = {};
-    if (trusted) replica.unsynced_from.reset();
     if (!trusted) replica.earlier_epochs.clear();
     if (replica != cluster::ReplicaReport()) report.partitions[partition.partition] = std::move(replica);
   }
@@ -140,6 +139,7 @@ void RecoveryReporter::Write() {
   }
   // A topic stays due until the image shows the report that is wanted.
   size_t bytes = 0;
+  bool awaits_sync = false;
   // Of an untrusted partition, a report also says that the broker has no log. A comparison must not wait for that.
   const bool knows_all_logs = parts_.ready(/*all_logs=*/true);
   for (auto name = due_.begin(); revoked_.empty() && name != due_.end() && writes.size() < kReporterWrites;) {
@@ -147,7 +147,13 @@ void RecoveryReporter::Write() {
       ++name;
       continue;
     }
-    const std::optional<cluster::RecoveryReport> wanted = WantedReport(*name);
+    bool unsynced = false;
+    const std::optional<cluster::RecoveryReport> wanted = WantedReport(*name, &unsynced);
+    if (unsynced) {
+      awaits_sync = true;
+      ++name;
+      continue;
+    }
     const cluster::RecoveryReport* known = parts_.image->history().ReportOf(*name, parts_.self);
     if (known == nullptr ? !wanted.has_value() : wanted == *known) {
       name = due_.erase(name);
@@ -161,7 +167,7 @@ void RecoveryReporter::Write() {
     if (!writes.empty() && bytes > cluster::Store::kMaxBytes) break;
     writes.push_back(std::move(write));
   }
-  if (writes.empty() && !due_.empty()) return Schedule(kReporterRetry);
+  if (writes.empty() && !due_.empty()) return Schedule(awaits_sync ? kReporterDelay : kReporterRetry);
   if (writes.empty()) return;
   busy_ = true;
   parts_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome& outcome) {

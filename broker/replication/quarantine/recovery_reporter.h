@@ -33,8 +33,8 @@ class RecoveryReporter {
     const Registration* registration = nullptr;
     // Whether every untrusted partition of the image is stopped, and, with `all_logs`, `describe` knows every log.
     std::function<bool(bool all_logs)> ready;
-    // Fills in the log's part of a report.
-    std::function<void(const TopicPartition&, const TopicId&, cluster::ReplicaReport*)> describe;
+    // Fills in the log's part of a report. False: the log must be synced first.
+    std::function<bool(const TopicPartition&, const TopicId&, cluster::ReplicaReport*)> describe;
   };
 
   explicit RecoveryReporter(Parts parts) : parts_(std::move(parts)) {}
@@ -58,7 +58,8 @@ class RecoveryReporter {
 
   void Examine(const std::string& topic);
   void Schedule(absl::Duration delay);
-  std::optional<cluster::RecoveryReport> WantedReport(const std::string& name) const;
+  // nullopt: none is needed. If it sets `unsynced`, the result is incomplete.
+  std::optional<cluster::RecoveryReport> WantedReport(const std::string& name, bool* unsynced) const;
   bool IsAskedToCompare(const TopicPartition& name) const;
   bool HasUntrustedPartition(const std::string& topic) const;
   void Write();

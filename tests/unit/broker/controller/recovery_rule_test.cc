@@ -2,7 +2,6 @@
 #include "broker/controller/recovery_rule.h"
 
 #include "absl/strings/str_cat.h"
-#include "broker/cluster/recovery_codec.h"
 #include "gtest/gtest.h"
 
 namespace synod::broker::controller {
@@ -52,19 +51,6 @@ TEST_F(RecoveryRuleTest, K12TheLastLeaderLeadsEvenIfAnotherLogHasALaterBatch) {
   EXPECT_EQ(Decide(), "2 is offline;");
   Report(2, 6, 2, {1, 2}, 6, 11);
   EXPECT_EQ(Decide(), "1 leads [1,2] in 10007, ISR [1], counted [1,2]");
-}
-
-TEST_F(RecoveryRuleTest, B26ThePositionOfASoleLeaderLeavesOutWhatACrashMayTake) {
-  const auto position = [this] {
-    return DecideRecovery(restored_, reports_, brokers_, {}, LeaderEpoch(0)).partition->state->alone_at;
-  };
-  Report(1, 7, 1, {1, 2}, 7, 12);
-  Report(2, 7, 1, {1, 2}, 6, 10);
-  EXPECT_EQ(position(), (cluster::LogPosition{LeaderEpoch(7), 12}));
-  lines_[1].unsynced_from = {LeaderEpoch(6), 10};
-  const cluster::RecoveryReport report{.partitions = {{0, lines_[1]}}};
-  lines_[1] = cluster::DecodeRecoveryReport(cluster::EncodeRecoveryReport(report))->partitions.at(0);
-  EXPECT_EQ(position(), (cluster::LogPosition{LeaderEpoch(6), 10}));
 }
 
 TEST_F(RecoveryRuleTest, K12AReplicaThatMissedADeletionIsNotInSync) {
