@@ -215,9 +215,18 @@ std::optional<Gap> ReplicaRepair::GapAt(int64_t offset) const {
   return std::nullopt;
 }
 
-bool ReplicaRepair::IsLost(const Gap& gap) const {
+bool ReplicaRepair::IsPendingFrom(int64_t offset) const {
+  while (log().NextDamage(offset).has_value() && IsInForce()) {
+    const std::optional<Gap> gap = GapAt(offset);
+    if (!gap.has_value() || !HasLasted(*gap)) return true;
+    offset = gap->range.to;
+  }
+  return false;
+}
+
+bool ReplicaRepair::HasLasted(const Gap& gap) const {
   const cluster::PartitionInfo* const info = partition_.directory()->image().partition(partition_.name());
-  if (!gap.unheard.empty() || info == nullptr) return false;
+  if (info == nullptr) return false;
   return info->replicas.size() == 1 ||
          surroundings_.clock->Monotonic() - gap.since >= surroundings_.options->replica_lag_time_max;
 }

@@ -53,8 +53,10 @@ class ReplicaRepair {
   std::vector<Gap> Gaps() const;
   // The gap at which a read from `offset` stops.
   std::optional<Gap> GapAt(int64_t offset) const;
+  // Some damage from `offset` on may still be repaired soon.
+  bool IsPendingFrom(int64_t offset) const;
   // Every replica has said for a while that it lacks the records. Another that is being repaired itself gets that long.
-  bool IsLost(const Gap& gap) const;
+  bool IsLost(const Gap& gap) const { return gap.unheard.empty() && HasLasted(gap); }
   // The batch with which a follower passes the gap at `offset`; empty if it must wait.
   std::string PlaceholderAt(int64_t offset) const;
   // What no replica supplies of `range` is replaced by a filler. This is forgotten at a restart.
@@ -65,6 +67,7 @@ class ReplicaRepair {
  private:
   log::PartitionLog& log() const { return *partition_.log(); }
   std::optional<log::OffsetRange> NextWanted(int64_t offset) const;
+  bool HasLasted(const Gap& gap) const;
   // Starts on the first damage from `cursor_` on, or ends the round.
   void NextRange();
   void AskNext();

@@ -6,6 +6,7 @@
 #include "broker/cluster/features.h"
 #include "broker/handlers/records/leader_check.h"
 #include "broker/model/transaction_marker.h"
+#include "broker/replication/log_damage.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 
@@ -45,6 +46,12 @@ bool ConcernsOpenTransaction(const log::PartitionLog& log, const Step& marker) {
   const std::optional<log::StoredMarker> last = log.LastMarker(marker.producer_id);
   return open->second.epoch < marker.producer_epoch ||
          (last && last->number >= 0 && IsLaterNumber(marker.number, last->number));
+}
+
+// Damage may hide the producer's last marker, by which a late step is recognized (T5). The step waits for the repair.
+bool KnowsLastMarker(const replication::Partition& partition, int64_t producer_id) {
+  const std::optional<log::StoredMarker> last = partition.log()->LastMarker(producer_id);
+  return !partition.damage().repair().IsPendingFrom(last.has_value() ? last->offset + 1 : 0);
 }
 
 }  // namespace
@@ -124,7 +131,8 @@ ErrorCode PartitionParticipant::TakeAdmission(const Step& step, const StepResult
   const replication::Partition* const partition = LeaderOf(step);
   if (partition == nullptr) return ErrorCode::kNotLeaderOrFollower;
   // The transaction has ended meanwhile, or a former coordinator has answered.
-  if (!IsAboveFloor(*partition, step, result.number)) return ErrorCode::kConcurrentTransactions;
+  if (!IsAboveFloor(*partition, step, result.number) || !KnowsLastMarker(*partition, step.producer_id))
+    return ErrorCode::kConcurrentTransactions;
   admissions_[KeyOf(step)] = {step.transactional_id, partition->epoch(), step.producer_epoch, result.number};
   return ErrorCode::kNone;
 }
@@ -141,6 +149,7 @@ void PartitionParticipant::WriteMarker(const Step& step, StepReply reply) {
     admissions_.erase(KeyOf(step));
     return reply({});
   }
+  if (!KnowsLastMarker(*partition, step.producer_id)) return reply({ErrorCode::kKafkaStorageError});
   if (IsAboveFloor(*partition, step, step.number) &&
       (!step.restored || ConcernsOpenTransaction(*partition->log(), step))) {
     admissions_.erase(KeyOf(step));  // first, because appending may let a connection begin its next request
