@@ -36,6 +36,8 @@ Features SupportedFeatures(const std::vector<std::string>& held_back) {
       std::string(kLinkChangesFeature),  std::string(kAclRangesFeature),        std::string(kShareGroupsFeature),
       std::string(kAgreedStartFeature),  std::string(kRepairFeature),           std::string(kGapsFeature)};
   for (const std::string& name : held_back) features.erase(name);
+  // A damaged replica stays in the ISR, so only a comparison keeps it from leading with a shortened log (B44).
+  if (!features.contains(kLogComparisonFeature)) features.erase(std::string(kRepairFeature));
   return features;
 }
 

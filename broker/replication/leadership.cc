@@ -349,8 +349,11 @@ bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* st
 }
 
 std::optional<cluster::PartitionState> Leadership::Resignation() const {
-  const bool has_heir = std::any_of(state_.isr.begin(), state_.isr.end(),
-                                    [this](BrokerId id) { return id != self_ && MayHaveItAll(id); });
+  // Without a comparison of logs, nothing else makes a shortened log wait for a member that is absent.
+  const bool awaits_absent = assignment_.end_in_doubt && !assignment_.compares_logs;
+  const bool has_heir = std::ranges::any_of(state_.isr, [&](BrokerId id) {
+    return id != self_ && (MayHaveItAll(id) || (awaits_absent && !assignment_.registered.contains(id)));
+  });
   cluster::PartitionState without = state_;
   const int64_t committed = std::max(high_watermark_, state_.eligible_offset);
   if (!has_heir && !AddEligibleHeirs(committed, &without)) return std::nullopt;

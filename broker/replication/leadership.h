@@ -33,6 +33,7 @@ struct Assignment {
   bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
   bool linked = false;              // only a link writes to the partition
   bool agrees_start = false;        // the feature is in force, so the state says where the log starts (B39)
+  bool end_in_doubt = false;        // the leader's log may have been longer (B47)
 };
 
 class Leadership {

@@ -100,6 +100,7 @@ bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
   Assignment assignment{.replicas = info.replicas, .slow = info.slow};
   assignment.compares_logs = cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
+  assignment.end_in_doubt = partition.log()->end_in_doubt();
   assignment.agrees_start = partition.start().is_agreed();
   assignment.linked = parts_.image->links().Following(partition.topic_id()) != nullptr;
   auto add = [&](BrokerId id) {

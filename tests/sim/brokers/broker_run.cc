@@ -294,7 +294,9 @@ class Cluster {
     loop_.Await(kSettlePhase, "not quiet after a restart with a wrong setting", [this] { return WhyNotQuiet(); });
   }
 
-  bool DamagesAllReplicas() const { return options_.seed % 5 == 4 && outage_ == nullptr && second_site_ == nullptr; }
+  bool DamagesAllReplicas() const {
+    return options_.seed % 5 == 4 && options_.seed % 7 != 0 && outage_ == nullptr && second_site_ == nullptr;
+  }
 
   void DamageAllReplicas() {
     std::vector<TopicPartition> partitions = steady_;

@@ -30,7 +30,7 @@ TEST(FeatureGate, B20AFeatureIsEnabledOnceEveryKnownBrokerAndEveryReplicaSupport
       cluster.ensemble.Get("/synod/features")->data,
       R"({"version":1,"enabled":["acl.ranges","agreed.start","consumer.groups","eligible.replicas","link.changes",)"
       R"("log.dirs",)"
-      R"("purged.offset","record.gaps","repair.in.place",)"
+      R"("purged.offset","record.gaps",)"
       R"("share.groups","topic.links","topic.undelete","transactions","undelete.groups"]})");
   EXPECT_FALSE(know(2, {})) << "rolled back";
 }

@@ -330,6 +330,15 @@ TEST_F(LeadershipTest, DamagedLeaderWithoutAnHeirStaysAndTakesOutNobody) {
   EXPECT_EQ(Isr(leadership.BeginChange(100, At(1000))), Ids{kLeader});
 }
 
+TEST_F(LeadershipTest, B47WithoutComparisonsAShortenedLogResignsInFavourOfAnAbsentMember) {
+  Leadership leadership = Lead({kLeader, kN});
+  leadership.OnDamage(true);
+  assignment_.registered.erase(kN);
+  assignment_.end_in_doubt = true;
+  leadership.SetAssignment(assignment_);
+  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), Ids{kN});
+}
+
 TEST_F(LeadershipTest, B3MembersOfBothSetsCountWhileAChangeIsOnItsWay) {
   Leadership leadership = Lead({kLeader, kN});
   Fetch(&leadership, kK, 110, 110);
