@@ -105,6 +105,25 @@ absl::StatusOr<BatchBoundary> RangeRepair::FindRest(size_t i, const SegmentIndex
   return BatchBoundary{before.bytes, offset};
 }
 
+// No checksum covers a base offset. If a copied batch reaches beyond the damage, the batch that seemed to follow the
+// damage has a wrong one, and its records must be fetched too.
+absl::Status RangeRepair::CheckEndOfDamage(size_t i, const SegmentIndex& index, const Damage& known,
+                                           const Patch& patch) {
+  const auto straddles = [&known](const BatchHeader& batch) {
+    return batch.base_offset < known.to && known.to < batch.next_offset();
+  };
+  Damage more{known.to, parts_.segments.EndOf(i)};
+  if (known.from == known.to || more.from >= more.to || std::ranges::none_of(patch.batches, straddles))
+    return absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const IntactPrefix place, FindPlace(i, index, patch.range.to));
+  SYNOD_ASSIGN_OR_RETURN(const std::shared_ptr<storage::File> file, parts_.segments.Open(i));
+  BatchScanner next(file.get(), place.bytes, parts_.segments[i].bytes, BatchScanner::Depth::kHeaders);
+  if (next.Next() && next.header().base_offset >= patch.range.to)
+    more.to = std::min(more.to, next.header().base_offset);
+  AddDamage(more);
+  return absl::AbortedError("more records are corrupt");
+}
+
 // ---- writing ----
 
 absl::StatusOr<int64_t> RangeRepair::Write(const RangeCopy& copy, int64_t goal) {
@@ -135,7 +154,9 @@ absl::StatusOr<int64_t> RangeRepair::WritePatch(size_t i, const RangeCopy& copy,
         segments.IsUnreadable(i) && copy.range.from == VisibleRange(state(), i).from && goal >= segments.EndOf(i);
     absl::StatusOr<SegmentIndex> index = replaces_file ? SegmentIndex() : segments.IndexOf(i);
     if (!index.ok()) return segments.OnReadFailed(i, index.status());
-    const int64_t from = std::min(patch.range.from, DamageAround(state(), copy.range.from).from);
+    const Damage known = DamageAround(state(), copy.range.from);
+    SYNOD_RETURN_IF_ERROR(CheckEndOfDamage(i, *index, known, patch));
+    const int64_t from = std::min(patch.range.from, known.from);
     SYNOD_ASSIGN_OR_RETURN(const IntactPrefix place, FindPlace(i, *index, from));
     SegmentSplice splice(segments[i], *std::move(index), place, parts_.settings.index_interval_bytes);
     if (state().IsDamaged({copy.range.from, patch.range.to}) && !segments.IsUnreadable(i)) {

@@ -76,6 +76,7 @@ class RangeRepair {
   absl::StatusOr<IntactPrefix> FindPlace(size_t i, const SegmentIndex& index, int64_t offset);
   // Where the batches of segment `i` resume that follow `offset` and any damage around it.
   absl::StatusOr<BatchBoundary> FindRest(size_t i, const SegmentIndex& index, int64_t offset);
+  absl::Status CheckEndOfDamage(size_t i, const SegmentIndex& index, const Damage& known, const Patch& patch);
   // False: it needs a draft.
   absl::StatusOr<bool> WriteInPlace(size_t i, SegmentSplice splice, const IntactPrefix& place, const Patch& patch);
   absl::Status Overwrite(size_t i, SegmentSplice splice, const Patch& patch);

@@ -37,6 +37,19 @@ RecordLog LogOf(std::string_view bytes) {
   return log;
 }
 
+std::string FirstDifferentBatch(std::string_view own, std::string_view other) {
+  while (!own.empty() && !other.empty()) {
+    const broker::BatchHeader a = broker::BatchHeader::Decode(own), b = broker::BatchHeader::Decode(other);
+    if (own.substr(0, a.size_bytes()) != other.substr(0, b.size_bytes())) {
+      return absl::StrCat("offset ", a.base_offset, " in epoch ", a.leader_epoch, " with ", a.size_bytes(),
+                          " bytes, against ", b.base_offset, " in ", b.leader_epoch, " with ", b.size_bytes());
+    }
+    own.remove_prefix(a.size_bytes());
+    other.remove_prefix(a.size_bytes());
+  }
+  return own.empty() ? "it is shorter or unreadable" : "it is longer";
+}
+
 }  // namespace
 
 ClusterJudge::ClusterJudge(World* world, EnsembleBelow* below, const Brokers* brokers, RecordTruth* records)
@@ -356,7 +369,7 @@ void ClusterJudge::JudgePartition(const TopicPartition& partition, const StateJu
     const bool overlap = partition.topic == kTrimmedTopic && own && (own->ends_with(*bytes) || bytes->ends_with(*own));
     if (own != bytes && !overlap)
       return Violated(absl::StrCat(partition.ToString(), ": broker ", id.value(), " has other bytes than the leader ",
-                                   state.leader.value()));
+                                   state.leader.value(), ": ", FirstDifferentBatch(own.value_or(""), *bytes)));
   }
   if (partition.topic == kLedgerTopic || partition == kPassingOutput) return;
   if (partition.topic == kTrimmedTopic) {

@@ -10,6 +10,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/model/record_batch.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
@@ -128,6 +129,28 @@ TEST_F(ReplicaRepairTest, AnyByteOfAHeaderIsRepaired) {
     ASSERT_EQ(cluster_.disk(2).Contents(SegmentOf(3)), cluster_.disk(1).Contents(SegmentOf(3)));
   }
   ExpectRepaired();
+}
+
+TEST_F(ReplicaRepairTest, ALowerBaseOffsetJustAfterACorruptBatchLeavesNoHole) {
+  const std::string value(300, 'x');
+  const int64_t now = cluster_.clock.WallMillis();
+  const std::string three = BatchBuilder().Add("k", value, now).Add("k", value, now).Add("k", value, now).Build();
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(Leader().Append(OwnedBytes(three).Keep()).error, ErrorCode::kNone);
+  cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
+  const std::string intact = cluster_.disk(2).Contents(SegmentOf(15));
+  ASSERT_EQ(intact.size(), 3 * three.size());
+  Flip(2, 15);
+  cluster_.disk(2).FlipBit(SegmentOf(15), three.size() + 7, 1);  // 18 becomes 16
+  Meet(2, 15);
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(cluster_.Replica(2)->log()->damaged_from(), -1);
+  EXPECT_TRUE(cluster_.disk(2).Contents(SegmentOf(15)) == intact);
+}
+
+TEST_F(ReplicaRepairTest, ItIsHeldBackWithTheComparisonOfLogs) {
+  EXPECT_TRUE(cluster::SupportedFeatures().contains(cluster::kRepairFeature));
+  EXPECT_FALSE(
+      cluster::SupportedFeatures({std::string(cluster::kLogComparisonFeature)}).contains(cluster::kRepairFeature));
 }
 
 TEST_F(ReplicaRepairTest, AllThreeLoseOtherRecordsAndFiles) {
