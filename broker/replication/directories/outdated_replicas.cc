@@ -31,8 +31,7 @@ void OutdatedReplicas::Examine() {
     if (!disk.counter.IsBehind()) continue;
     SLOG_ERROR(
         "log directory {} is an earlier copy: its counter is {}, but the ensemble has {}. Its replicas lead only where "
-        "no "
-        "current one can. See \"Outdated broker disk\" in docs/runbooks.md",
+        "no current one can. See \"Outdated broker disk\" in docs/runbooks.md",
         disk.directory->path(), disk.directory->contents()->counter, disk.counter.published());
     AddReplicasOf(&disk);
   }
@@ -60,8 +59,11 @@ void OutdatedReplicas::OnState(const Partition& partition, const cluster::Partit
   const auto member = state.registrations.find(parts_.self);
   if (member == state.registrations.end() || member->second != parts_.progress->registration()) return;
   const Replica replica = outdated_.extract(found).mapped();
+  // The first leader of a partition lacks nothing: it was created while the directory was offline.
+  const cluster::TopicInfo& topic = *parts_.image->topic(replica.name.topic);
+  const bool is_new = state.leader_epoch == topic.FirstEpoch(replica.name.partition);
   // While others are eligible, the controller elects an outdated log only if it has every committed record (B31).
-  if (partition.role() == Partition::Role::kLeader && state.eligible.empty())
+  if (partition.role() == Partition::Role::kLeader && state.eligible.empty() && !is_new)
     ReportOutdatedDisk(partition, replica.event);
   parts_.reporter->Remember(cluster::LossId("settled", replica.event));
   replica.disk->reports_version = parts_.reporter->version();
