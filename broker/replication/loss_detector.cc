@@ -64,8 +64,8 @@ void LossDetector::OnState(const Partition& partition, const cluster::PartitionS
   const auto found = suspects_.find(partition.name());
   if (found == suspects_.end()) return NoteJudged(partition);
   // Nothing is committed beyond the stored position while a replica is eligible (B31).
-  if (state.eligible.contains(parts_.options->id) && state.alone_at.offset > 0 &&
-      partition.log()->end_offset() >= state.alone_at.offset && partition.log()->last_epoch() >= state.alone_at.epoch)
+  if (!state.eligible.empty() && state.alone_at.offset > 0 && partition.log()->end_offset() >= state.alone_at.offset &&
+      partition.log()->last_epoch() >= state.alone_at.epoch)
     found->second.corrupt_wal = false;
   if (partition.role() == Partition::Role::kNone) return;
   // A restarted member stays in the set under its old registration while it catches up.
