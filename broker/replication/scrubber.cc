@@ -192,8 +192,10 @@ bool Scrubber::Advance(const TopicPartition& name, Job* job, bool requested) {
   const auto result = std::make_shared<log::SegmentCheck::Result>();
   const double rate = std::min(requested ? HUGE_VAL : pass_rate_, static_cast<double>(parts_.options->scrub_max_rate));
   RunOnWorker([check = *std::move(check), result] { *result = check.Run(); },
-              [this, name, job, result, rate, began = parts_.clock->Monotonic()] {
-                OnChecked(name, job, *result);
+              [this, name, job, result, rate, checked = partition->directory(), began = parts_.clock->Monotonic()] {
+                // After a move the check is repeated, because the ids of files belong to their directory.
+                if (const Partition* const now = parts_.find(name); now == nullptr || now->directory() == checked)
+                  OnChecked(name, job, *result);
                 const absl::Duration took = std::min(parts_.clock->Monotonic() - began, absl::Seconds(1));
                 const absl::Duration pause =
                     std::max(absl::Seconds(static_cast<double>(result->bytes) / rate) - took, kPausePerCheck * took);
