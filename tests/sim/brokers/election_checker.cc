@@ -50,7 +50,7 @@ void ElectionChecker::SeeElection(const TopicPartition& partition, const StateJu
     const bool considered = ids[i] == state.leader || facts_.RegisteredFor(ids[i]) > kElectionInFlight;
     replica.running = considered || (open != nullptr && replica.disk != ReplicaFacts::Disk::kIntact);
     if (considered && open != nullptr && !damaged) replica.end = CommonEnd(*open->log(), history.committed);
-    lacks_counted |= replica.counted && open == nullptr;
+    lacks_counted |= replica.counted && open == nullptr && ids[i] != state.leader;
   }
   const Obligation obligation = ObligationOf(facts);
   history.elected = state.leader_epoch;

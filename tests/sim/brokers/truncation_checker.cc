@@ -36,7 +36,7 @@ std::string TruncationChecker::CheckReplica(const broker::replication::Partition
       {partition.high_watermark(), partition.rewrites(), log.start_offset(), log.end_offset(), log.damage()});
   // Damage that arrives with new offsets is a gap of the leader, whose own checker judges it.
   rotted_ |= partition.role() == broker::replication::Partition::Role::kFollower && !log.damage().empty() &&
-             log.damage().front().from >= before.end_offset;
+             log.damage().back().to > before.end_offset;
   if (log.damaged_from() >= 0 && !rotted_)
     return partition.name().ToString() + " counts as corrupt, but no byte has changed (B27)";
   if (partition.rewrites() <= before.rewrites || log.end_offset() >= before.high_watermark) return "";
