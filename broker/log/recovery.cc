@@ -284,8 +284,9 @@ class Recovery {
   bool SegmentFollows(int64_t base) const {
     const LogState& state = out_.state;
     if (state.segments.empty()) return base <= state.end_offset;
-    // Compaction may have taken the last batches of a segment. Without a checkpoint nothing else tells.
-    const bool gap = out_.checkpoint_offset < 0 && (settings_.compact || state.gaps);
+    // Compaction may have taken the last batches of a segment. Without a checkpoint nothing else tells. But a log that
+    // has never had one was never compacted, so there the batches were not synced.
+    const bool gap = (checkpoint_lost_ || confirmed_end_ == INT64_MAX) && (settings_.compact || state.gaps);
     return gap ? base >= state.end_offset : base == state.end_offset;
   }
 

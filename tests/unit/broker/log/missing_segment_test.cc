@@ -75,6 +75,15 @@ TEST_F(MissingSegmentTest, LaterSegmentsStayAlthoughTheCheckpointIsLostToo) {
   }
 }
 
+TEST_F(MissingSegmentTest, AnUnsyncedSegmentBeforeTheFirstCheckpointIsNoGapOfCompaction) {
+  log.reset();
+  ASSERT_TRUE(disk.Remove(path + "/checkpoint").ok());
+  disk.Put(path + "/" + Segment{.base_offset = 1}.LogName(), "");
+  settings.compact = true;
+  Open(/*clean=*/false);
+  EXPECT_EQ(log->end_offset(), 1);
+}
+
 TEST_F(MissingSegmentTest, ACrashBetweenADeletionAndItsCheckpointIsNoDamage) {
   ASSERT_TRUE(log->RaiseStart(2).ok());
   for (uint64_t seed = 1; seed <= 2; ++seed) {
