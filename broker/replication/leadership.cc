@@ -320,8 +320,13 @@ bool Leadership::IsAlone() const {
 bool Leadership::MayHaveItAll(BrokerId id) const {
   const auto member = state_.registrations.find(id);
   const auto registered = assignment_.registered.find(id);
-  return member != state_.registrations.end() && registered != assignment_.registered.end() &&
-         member->second.log_dir_id == registered->second.log_dir_id;
+  if (member == state_.registrations.end() || registered == assignment_.registered.end() ||
+      member->second.log_dir_id != registered->second.log_dir_id) {
+    return false;
+  }
+  // One that has restarted may have lost its tail, and this leader's high watermark may be too old to show that.
+  const int64_t needed = assignment_.compares_logs ? std::min(last_damage_from_, epoch_start_) : 0;
+  return member->second == registered->second || needed == 0 || CountedOffset(id, registered->second) >= needed;
 }
 
 bool Leadership::OthersCanGoOn(int64_t leader_end) const {

@@ -72,7 +72,11 @@ class Leadership {
   // The image shows another state of the same epoch. Older ones than what is known are ignored.
   void OnState(const cluster::PartitionState& state);
   // This replica's log is damaged, or is no more. With damage it resigns as soon as another can lead.
-  void OnDamage(bool damaged) { damaged_ = damaged; }
+  // `last_from` is where its last damage begins; 0 if that is not known, or its end is in doubt.
+  void OnDamage(bool damaged, int64_t last_from = 0) {
+    damaged_ = damaged;
+    last_damage_from_ = last_from;
+  }
   // An append was refused because the disk is full. The leader resigns if the others can go on without it (B12).
   void OnDiskFull(absl::Duration now);
   // The agreed start is to rise this far. Unless it is `urgent`, it only goes along with the next change.
@@ -207,6 +211,7 @@ class Leadership {
   AgreedStart wanted_start_;
   bool start_is_urgent_ = false;  // until the state has wanted_start_
   bool damaged_ = false;
+  int64_t last_damage_from_ = 0;
   bool disk_full_ = false;  // since the last append
   int64_t copied_end_ = 0;
   int64_t acknowledged_end_;

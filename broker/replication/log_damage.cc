@@ -47,6 +47,11 @@ int64_t LogDamage::from() const {
 
 int64_t LogDamage::lost_from() const { return gave_up_segment() ? from() : partition_.log()->damaged_from(); }
 
+int64_t LogDamage::last_from() const {
+  const log::PartitionLog& log = *partition_.log();
+  return log.damage().empty() || log.end_in_doubt() ? 0 : log.damage().back().from;
+}
+
 void LogDamage::Reset() {
   suspect_ = Suspect();
   watching_.reset();

@@ -32,6 +32,8 @@ class LogDamage {
   int64_t from() const;
   // The first offset that is corrupt or in a segment that was given up; -1: none.
   int64_t lost_from() const;
+  // Where the last damage begins; 0 if there is none, or the end of the log is in doubt.
+  int64_t last_from() const;
   bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
   ReplicaRepair& repair() { return repair_; }
 

@@ -421,7 +421,7 @@ void Partition::CheckInSync() {
 
 void Partition::MaybeWantChange() {
   if (!leadership_.has_value()) return;
-  leadership_->OnDamage(replica_log_.damage().from() >= 0);
+  leadership_->OnDamage(replica_log_.damage().from() >= 0, replica_log_.damage().last_from());
   if (leadership_->WantsChange(log()->end_offset(), surroundings_->clock->Monotonic())) {
     surroundings_->on_wants_change(this);
   }
@@ -438,7 +438,7 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
     }
     if (!replica_log_.damage().ProveOldRecords()) return std::nullopt;
   }
-  leadership_->OnDamage(replica_log_.damage().from() >= 0);
+  leadership_->OnDamage(replica_log_.damage().from() >= 0, replica_log_.damage().last_from());
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
     const char* const cause = replica_log_.damage().from() >= 0 ? "the log is corrupt" : "the disk is full";

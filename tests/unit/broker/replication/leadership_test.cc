@@ -330,6 +330,19 @@ TEST_F(LeadershipTest, DamagedLeaderWithoutAnHeirStaysAndTakesOutNobody) {
   EXPECT_EQ(Isr(leadership.BeginChange(100, At(1000))), Ids{kLeader});
 }
 
+TEST_F(LeadershipTest, B44ARestartedMemberTakesOverOnlyOnceItHasTheRecordsBeforeTheDamage) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/50);
+  assignment_.registered[kN].czxid = 444;
+  leadership.SetAssignment(assignment_);
+  leadership.OnDamage(true, /*last_from=*/90);
+  EXPECT_FALSE(leadership.CanResign());
+  Fetch(&leadership, kN, 70, 100);
+  EXPECT_FALSE(leadership.CanResign());
+  Fetch(&leadership, kN, 90, 100);
+  EXPECT_TRUE(leadership.CanResign());
+}
+
 TEST_F(LeadershipTest, B47WithoutComparisonsAShortenedLogResignsInFavourOfAnAbsentMember) {
   Leadership leadership = Lead({kLeader, kN});
   leadership.OnDamage(true);
