@@ -32,6 +32,7 @@ ElectionChecker::ElectionChecker(const RunParts& parts, const ClusterFacts* fact
     for (const auto& [partition, state] : parts_.judge->states().states()) {
       if (state.leader != broker::kNoBroker && histories_[partition].elected != state.leader_epoch)
         SeeElection(partition, state);
+      histories_[partition].unused = state.unused;
     }
   });
 }
@@ -50,15 +51,16 @@ void ElectionChecker::SeeElection(const TopicPartition& partition, const StateJu
     const bool considered = ids[i] == state.leader || facts_.RegisteredFor(ids[i]) > kElectionInFlight;
     replica.running = considered || (open != nullptr && replica.disk != ReplicaFacts::Disk::kIntact);
     if (considered && open != nullptr && !damaged) replica.end = CommonEnd(*open->log(), history.committed);
-    lacks_counted |= replica.counted && open == nullptr && ids[i] != state.leader;
+    lacks_counted |= replica.counted && open == nullptr;
   }
   const Obligation obligation = ObligationOf(facts);
   history.elected = state.leader_epoch;
   const bool forced = facts_.forced(partition) && state.unclean_epoch == state.leader_epoch;
-  history.emptied = ids.size() == 1 && facts.replicas.front().disk == ReplicaFacts::Disk::kEmpty;
+  const auto is_empty = [](const ReplicaFacts& replica) { return replica.disk == ReplicaFacts::Disk::kEmpty; };
+  history.emptied = (ids.size() == 1 || history.unused) && std::ranges::all_of(facts.replicas, is_empty);
   history.keeps_unforced = history.emptied ? 0 : obligation.keeps;
   history.keeps = forced ? obligation.keeps_if_forced : history.keeps_unforced;
-  if (!forced && ids.size() > 1 && lacks_counted && !facts_.HasWaited(partition))
+  if (!forced && !history.emptied && ids.size() > 1 && lacks_counted && !facts_.HasWaited(partition))
     history.keeps = facts.acknowledged_end;
   if (state.unclean_epoch == state.leader_epoch)
     ++(*parts_.counts)[forced ? "unclean elections" : "elections without an absent replica"];

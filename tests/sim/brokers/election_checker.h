@@ -19,7 +19,7 @@ class ElectionChecker {
   struct Lost {
     int64_t from = 0;
     bool forced = false;                          // only an unclean election may lose so much
-    bool emptied = false;                         // the only replica has lost its log
+    bool emptied = false;                         // every replica has lost its log
     bool outdated = false;                        // it has an old disk that it must recognize
     std::map<broker::BrokerId, int64_t> holders;  // untampered brokers that had some of the records, with their ends
   };
@@ -41,6 +41,7 @@ class ElectionChecker {
     int64_t keeps = 0;  // the leader of `elected` must have so much
     int64_t keeps_unforced = 0;
     bool emptied = false;
+    bool unused = false;  // in the last state, as after every replica has marked itself as missing (B10)
   };
   void SeeElection(const broker::TopicPartition& partition, const StateJudge::PartitionState& state);
   void JudgeLeader(const broker::replication::Partition& leader, History* history);

@@ -51,6 +51,12 @@ struct Replay {
   int64_t fenced_offset = -1;  // of records that follow a later epoch of their producer
 };
 
+bool HasBatchAt(std::string_view batches, int64_t offset) {
+  while (!batches.empty() && broker::BatchHeader::Decode(batches).base_offset < offset)
+    batches.remove_prefix(broker::BatchHeader::Decode(batches).size_bytes());
+  return !batches.empty() && broker::BatchHeader::Decode(batches).base_offset == offset;
+}
+
 }  // namespace
 
 TransactionChecker::TransactionChecker(World* world, EnsembleBelow* below, const ClusterJudge* cluster,
@@ -226,8 +232,16 @@ void TransactionChecker::CheckReplica(SimBroker& broker, const broker::TopicPart
   const std::string where = absl::StrCat(partition.ToString(), " of broker ", broker.id(), ": ");
   const Replay replay(*batches);
   const auto aborted = log.AbortedTransactions(0, log.end_offset());
-  if (replay.open != log.open_transactions())
-    truth_->Violated(where + "its open transactions are not those of its log (T10)");
+  auto open = log.open_transactions();
+  // A repair may fetch from a replica that is ahead, and has compacted the first batches of a transaction away.
+  for (auto each = open.begin(); partition.topic == kBalancesTopic && broker.tampered() && each != open.end();) {
+    const auto replayed = replay.open.find(each->first);
+    const bool gone = !HasBatchAt(*batches, each->second.first_offset);
+    if (gone && replayed != replay.open.end())
+      each->second.first_offset = std::max(each->second.first_offset, replayed->second.first_offset);
+    each = gone && replayed == replay.open.end() ? open.erase(each) : std::next(each);
+  }
+  if (replay.open != open) truth_->Violated(where + "its open transactions are not those of its log (T10)");
   // Compaction may remove the first batches of an aborted transaction before its index entry.
   if (partition.topic != kBalancesTopic && replay.aborted != aborted)
     truth_->Violated(where + "its aborted transactions are not those of its log (T10)");
