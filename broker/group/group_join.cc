@@ -136,8 +136,10 @@ void Group::ReplaceStatic(Member* member, JoinRequest request, absl::Duration no
   if (was_leader) leader_ = member->facts.identity.member_id;
   const std::string metadata = MetadataFor(member->facts, protocol_);
   TakeFacts(std::move(request), &member->facts);
-  const bool as_before =
-      members_.Choose() == protocol_ && !ReadsOtherTopics(metadata, MetadataFor(member->facts, protocol_));
+  // The new process knows nothing of a round that the old one would have begun after revoking partitions.
+  const bool owes_round = protocol_type_ == kConsumerProtocolType && MustRevoke(metadata, member->facts.assignment);
+  const bool as_before = !owes_round && members_.Choose() == protocol_ &&
+                         !ReadsOtherTopics(metadata, MetadataFor(member->facts, protocol_));
   if (state_ != GroupState::kStable || !as_before) {
     // Before the assignment is known a new round is needed: the leader knows the old id, and would give the new one
     // nothing.

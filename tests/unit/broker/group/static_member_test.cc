@@ -109,6 +109,23 @@ TEST(StaticMember, OtherTopicsOrAnotherProtocolBeginARound) {
   }
 }
 
+TEST(StaticMember, ARestartBeforeItHasRevokedPartitionsBeginsARound) {
+  // Partition `index` of topic "a".
+  const auto only = [](char index) { return std::string("\0\0\0\1\0\1a\0\0\0\1\0\0\0", 14) + index; };
+  for (const char assigned : {'\0', '\1'}) {
+    GroupHarness t;
+    JoinRequest request = t.Static("one");
+    std::string owns_zero = Reads("a") + "\xff\xff\xff\xff" + only(0);
+    owns_zero[1] = 1;
+    request.protocols = {{"cooperative-sticky", owns_zero}};
+    const auto first = t.Join(request);
+    t.Pass(absl::Seconds(1));
+    t.Sync({first->member_id, "one"}, 1, {{first->member_id, std::string(2, '\0') + only(assigned)}});
+    request.protocols = {{"cooperative-sticky", Reads("a")}};
+    EXPECT_EQ(t.Join(request)->generation, assigned == 0 ? 1 : 2);
+  }
+}
+
 TEST(StaticMember, RestartedWhileCompletingANewRoundBegins) {
   GroupHarness t;
   const auto one = t.Join(t.Static("one"));
