@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/features.h"
 #include "broker/cluster/losses.h"
 #include "broker/replication/loss_reports.h"
 #include "coordinator/base/log.h"
@@ -62,8 +63,11 @@ void OutdatedReplicas::OnState(const Partition& partition, const cluster::Partit
   // The first leader of a partition lacks nothing: it was created while the directory was offline.
   const cluster::TopicInfo& topic = *parts_.image->topic(replica.name.topic);
   const bool is_new = state.leader_epoch == topic.FirstEpoch(replica.name.partition);
+  // A comparison leaves an outdated leader alone in the ISR. So this one had caught up, and missed the state that said
+  // so.
+  const bool was_in_sync = state.isr.size() > 1 && cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
   // While others are eligible, the controller elects an outdated log only if it has every committed record (B31).
-  if (partition.role() == Partition::Role::kLeader && state.eligible.empty() && !is_new)
+  if (partition.role() == Partition::Role::kLeader && state.eligible.empty() && !is_new && !was_in_sync)
     ReportOutdatedDisk(partition, replica.event);
   parts_.reporter->Remember(cluster::LossId("settled", replica.event));
   replica.disk->reports_version = parts_.reporter->version();
