@@ -345,8 +345,8 @@ class Recovery {
       AddDamage(std::max(state.end_offset, state.start_offset), fault.batch->next_offset());
       state.Add(*fault.batch, now_ms_, settings_.index_interval_bytes);
     }
-    SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes had not been synced, or are corrupt",
-              path_, state.end_offset, bytes - good);
+    SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes {}", path_, state.end_offset,
+              bytes - good, state.end_in_doubt ? "may be corrupt" : "had not been synced");
     cut_ = true;
     SYNOD_RETURN_IF_ERROR(file->Truncate(good));
     return AsFatal(file->Sync());
