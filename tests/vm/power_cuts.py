@@ -104,7 +104,9 @@ class Trial:
     def check_no_corruption(self):
         """A cut tears only what was not synced, and that must not be taken for corruption (B47)."""
         self.machine.run(f"{self.synod} broker verify 1")
-        reports = [line for line in self.machine.run("sudo cat /var/log/synod/broker.log").splitlines() if "corrupt" in line]
+        lines = self.machine.run("sudo cat /var/log/synod/broker.log").splitlines()
+        # An index is never synced, because it can be rebuilt.
+        reports = [line for line in lines if "corrupt" in line and not line.endswith("rebuilding it")]
         check(not reports, "the broker reports corruption:\n" + "\n".join(reports))
 
     def check_restore_point(self):
