@@ -35,7 +35,8 @@ absl::StatusOr<bool> IsConfirmed(const LogState& state, const BatchScanner& scan
   const BatchHeader next = ahead.header();
   if (next.base_offset < batch.next_offset()) return !after_gap;
   if (next.leader_epoch >= batch.leader_epoch) return true;
-  // One of the two is wrong. A third batch may tell that it is the second.
+  // One of the two is wrong. A third batch may tell that it is the second, unless that fits the batches before them.
+  if (LeaderEpoch(next.leader_epoch) == state.epochs.LastWritten(state.end_offset)) return false;
   if (ahead.Next()) return ahead.header().leader_epoch == batch.leader_epoch;
   return ahead.status().ok() || absl::IsDataLoss(ahead.status()) ? absl::StatusOr<bool>(false) : ahead.status();
 }

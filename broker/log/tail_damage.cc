@@ -67,6 +67,9 @@ class TailExamination {
     LeaderEpoch epoch(header_.leader_epoch);
     if (epoch < last || (next.has_value() && next->leader_epoch < epoch.value())) {
       if (!next.has_value() || next->leader_epoch != last.value()) return {.corrupt = true};
+      // In the order 0, 1, 0, 1, either of the middle two may be the wrong one.
+      const std::optional<BatchHeader> third = IntactBatchAt(size + next->size_bytes());
+      if (epoch > last && third.has_value() && third->leader_epoch == epoch.value()) return {.corrupt = true};
       epoch = last;
     }
     const bool knows_producer = HasIntactProducerFields(bytes_.substr(0, size));

@@ -191,7 +191,11 @@ bool SimBroker::FlipHeaderBit(const TopicPartition& partition, bool checkpointed
   tampered_ = true;
   truncations_.OnRot();
   durability_.OnTampered();
-  disk->FlipBit(segment.path, batch + byte, static_cast<int>(random_.Below(8)));
+  const int bit = static_cast<int>(random_.Below(8));
+  const broker::BatchHeader header = broker::BatchHeader::Decode(disk->Contents(segment.path).substr(batch));
+  SLOG_INFO("{}: flipping bit {} of byte {} of the batch with offsets {} to {} and epoch {}", segment.path, bit, byte,
+            header.base_offset, header.last_offset(), header.leader_epoch);
+  disk->FlipBit(segment.path, batch + byte, bit);
   return true;
 }
 

@@ -34,6 +34,22 @@ void ExpectEveryBitIsFound(const std::string& batch, size_t step) {
 
 TEST(TailDamage, AnyBitOfABatchIsFound) { ExpectEveryBitIsFound(MakeBatch(2), 1); }
 
+TEST(TailDamage, AnEpochThatCannotBeToldIsNotGuessed) {
+  // Both flips give the epochs 0, 1, 0, 1.
+  for (const int second_epoch : {0, 1}) {
+    LogHarness h;
+    h.Open();
+    const std::string batch = MakeBatch(1);
+    for (const int epoch : {0, second_epoch, second_epoch, 1}) h.Append(batch, epoch);
+    h.Sync();
+    h.Crash();
+    h.disk.FlipBit(kOnlySegment, static_cast<size_t>(1 + second_epoch) * batch.size() + 15, 0);
+    h.Open();
+    EXPECT_EQ(h.log->end_offset(), 1);
+    EXPECT_TRUE(h.log->end_in_doubt());
+  }
+}
+
 TEST(TailDamage, SectorsOfZerosInARecordDoNotMakeItLookTorn) {
   ExpectEveryBitIsFound(MakeBatch(2, std::string(1500, '\0')), 61);
 }
