@@ -35,7 +35,7 @@ synod_library(coordination coordination PROFILE moderate DEPS cluster model coor
 synod_library(peers peers DEPS protocol model coordinator_auth coordinator_tls coordinator_net coordinator_process)
 synod_library(handlers handlers
   DEPS protocol transaction group slots controller replication log cluster access model coordinator_audit coordinator_storage_files LIBS re2)
-synod_library(handlers_admin handlers/admin PROFILE moderate DEPS handlers protocol controller cluster access model)
+synod_library(handlers_admin handlers/admin PROFILE moderate DEPS handlers protocol controller replication cluster access model)
 synod_library(offsets_topic offsets_topic PROFILE moderate DEPS handlers group slots protocol cluster model)
 synod_library(users users PROFILE moderate DEPS handlers protocol cluster access model coordinator_auth)
 synod_library(share share PROFILE moderate DEPS handlers group slots replication log protocol cluster access model)

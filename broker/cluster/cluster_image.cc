@@ -14,6 +14,7 @@
 #include "broker/cluster/maps.h"
 #include "broker/cluster/recovery_codec.h"
 #include "broker/cluster/rollback_mark.h"
+#include "broker/cluster/unassigned_epochs.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "coordinator/base/check.h"
@@ -52,7 +53,7 @@ struct ClusterImage::Parts {
   std::map<TopicId, std::string> names;
   std::set<std::string> unreadable;  // topics
   std::map<TopicPartition, PartitionState> homeless;
-  std::map<TopicPartition, LeaderEpoch> unassigned_in;  // only while that epoch lasts
+  UnassignedEpochs unassigned;
   std::map<std::string, Config> topic_configs;
   std::map<std::string, Config> broker_configs;
   std::map<std::string, Config> client_configs;
@@ -72,8 +73,6 @@ struct ClusterImage::Parts {
 
   // Takes in one znode. nullopt and an error become the same: there is none.
   void Take(const ZnodeChange& change, ImageDelta* delta);
-  // After a batch of changes.
-  void NoteUnassigned(const ClusterImage& image, const ImageDelta& delta);
 
  private:
   // The value of `change`, or nullptr: gone, or not to be understood (a problem then).
@@ -370,19 +369,6 @@ void ClusterImage::Parts::Take(const ZnodeChange& change, ImageDelta* delta) {
   }
 }
 
-void ClusterImage::Parts::NoteUnassigned(const ClusterImage& image, const ImageDelta& delta) {
-  if (unassigned_in.empty() && delta.unassigned.empty()) return;
-  for (const TopicPartition& name : delta.partitions) {
-    const PartitionInfo* const partition = image.partition(name);
-    if (partition != nullptr && partition->state.has_value() &&
-        (delta.unassigned.contains(name) || image.unassigned_in(name) == partition->state->leader_epoch)) {
-      unassigned_in[name] = partition->state->leader_epoch;
-    } else {
-      unassigned_in.erase(name);
-    }
-  }
-}
-
 ClusterImage::ClusterImage() : parts_(std::make_unique<Parts>()) {}
 ClusterImage::~ClusterImage() = default;
 
@@ -390,7 +376,7 @@ ImageDelta ClusterImage::Apply(const std::vector<ZnodeChange>& changes, int64_t 
   ImageDelta delta;
   for (const ZnodeChange& change : changes) parts_->Take(change, &delta);
   parts_->zxid = std::max(parts_->zxid, zxid);
-  parts_->NoteUnassigned(*this, delta);
+  parts_->unassigned.Note(*this, delta);
   delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
@@ -409,7 +395,7 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
   for (const ZnodeChange& change : gone) parts_->Take(change, &delta);
   for (const ZnodeChange& node : nodes) parts_->Take(node, &delta);
   parts_->zxid = zxid;
-  parts_->NoteUnassigned(*this, delta);
+  parts_->unassigned.Note(*this, delta);
   delta.acls = parts_->acls.Publish(*this);
   return delta;
 }
@@ -426,7 +412,6 @@ const BrokerInfo* ClusterImage::broker(BrokerId id) const { return Find(parts_->
 const std::map<std::string, TopicInfo>& ClusterImage::topics() const { return parts_->topics; }
 const TopicInfo* ClusterImage::topic(const std::string& name) const { return Find(parts_->topics, name); }
 bool ClusterImage::unreadable(const std::string& topic) const { return parts_->unreadable.count(topic) > 0; }
-
 const TopicInfo* ClusterImage::topic(const TopicId& id, std::string* name) const {
   const std::string* known = Find(parts_->names, id);
   if (known == nullptr) return nullptr;
@@ -442,12 +427,9 @@ const PartitionInfo* ClusterImage::partition(const TopicPartition& partition) co
 }
 
 std::optional<LeaderEpoch> ClusterImage::unassigned_in(const TopicPartition& partition) const {
-  const LeaderEpoch* const epoch = Find(parts_->unassigned_in, partition);
-  return epoch == nullptr ? std::nullopt : std::optional(*epoch);
+  return parts_->unassigned.Of(partition);
 }
-
 const ControllerInfo& ClusterImage::controller() const { return parts_->controller; }
-
 const GroupSlot& ClusterImage::group_slot(int32_t slot) const {
   SYNOD_CHECK(slot >= 0 && slot < kGroupSlots) << slot;
   return parts_->slots[slot];
@@ -467,9 +449,7 @@ std::optional<int64_t> ClusterImage::disk_counter(BrokerId broker, std::string_v
   const int64_t* const counter = Find(parts_->disk_counters, DiskCounterPath(broker, directory_id));
   return counter == nullptr ? std::nullopt : std::optional(*counter);
 }
-
 const QuarantineReports& ClusterImage::quarantine_reports() const { return parts_->reports; }
-
 bool ClusterImage::deleted(const TopicId& id) const {
   return parts_->tombstones.contains(id) && !parts_->names.contains(id);
 }
@@ -482,7 +462,6 @@ bool ClusterImage::quarantined(const std::string& topic) const {
 }
 
 const ImageHistory& ClusterImage::history() const { return parts_->history; }
-
 int64_t ClusterImage::history_of(const std::string& topic) const {
   const int64_t* czxid = Find(parts_->topic_czxids, topic);
   return history().id == 0 || czxid == nullptr ? 0 : std::max(history().id, *czxid);
@@ -509,7 +488,6 @@ LeaderEpoch ClusterImage::epoch_floor() const {
 int32_t ClusterImage::epoch_floor_version() const { return parts_->epoch_floor_version; }
 const std::set<std::string>& ClusterImage::deletions() const { return parts_->deletions; }
 const ClusterImage::Elections& ClusterImage::elections() const { return parts_->elections; }
-
 std::vector<std::string> ClusterImage::problems() const {
   std::vector<std::string> lines;
   if (cluster_id_lost())

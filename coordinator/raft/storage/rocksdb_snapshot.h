@@ -22,7 +22,7 @@
 #include "coordinator/raft/interfaces/snapshot_store.h"
 #include "coordinator/raft/storage/database_budget.h"
 #include "coordinator/raft/storage/key_format.h"
-#include "coordinator/raft/storage/snapshot_scrubber.h"
+#include "coordinator/raft/storage/rocksdb_scrubber.h"
 
 namespace rocksdb {
 class Env;

@@ -367,24 +367,6 @@ TEST(Controller, B21CancellingAMoveBeginsOneEpochEvenIfItsNewReplicaIsNotInSync)
   EXPECT_EQ(cluster.StateText(kT0), "1/1[1,2]");
 }
 
-TEST(Controller, B21TheNextControllerBeginsTheEpochOfACancelledMove) {
-  SmallCluster cluster;
-  cluster.Start(4);
-  cluster.RunFor(absl::Seconds(1));
-  cluster.Start({1, 2, 3});
-  cluster.CreateTopic("t", {{1, 2}});
-  cluster.RunFor(absl::Seconds(1));
-  cluster.catch_up = absl::ZeroDuration();
-  cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) {
-    topic->partitions[0] = {Ids({1, 2, 3}), Ids({3}), {}, {}};
-  });
-  cluster.RunFor(absl::Seconds(1));
-  cluster.Kill(4);
-  cluster.ChangeTopic("t", [](cluster::TopicInfo* topic) { topic->partitions[0] = {Ids({1, 2}), {}, {}, {}}; });
-  cluster.RunFor(absl::Seconds(5));
-  EXPECT_EQ(cluster.StateText(kT0), "1/1[1,2]");
-}
-
 TEST(Controller, DeletedTopicIsGoneAndItsNameBeginsAboveItsEpochs) {
   SmallCluster cluster;
   cluster.Start({1, 2});

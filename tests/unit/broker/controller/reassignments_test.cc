@@ -132,5 +132,24 @@ TEST_F(ReassignmentWait, NamesANewReplicaThatIsDown) {
   EXPECT_THAT(Reasons(), ElementsAre(HasSubstr("new replicas [5] are offline")));
 }
 
+TEST(CancelledMove, B21TheNextControllerBeginsTheEpochOfACancelledMove) {
+  const BrokerId one(1), two(2), three(3);
+  SmallCluster cluster;
+  cluster.Start(4);
+  cluster.RunFor(absl::Seconds(1));
+  cluster.Start({1, 2, 3});
+  cluster.CreateTopic("t", {{1, 2}});
+  cluster.RunFor(absl::Seconds(1));
+  cluster.catch_up = absl::ZeroDuration();
+  cluster.ChangeTopic("t", [&](cluster::TopicInfo* topic) {
+    topic->partitions[0] = {{one, two, three}, {three}, {}, {}};
+  });
+  cluster.RunFor(absl::Seconds(1));
+  cluster.Kill(4);
+  cluster.ChangeTopic("t", [&](cluster::TopicInfo* topic) { topic->partitions[0] = {{one, two}, {}, {}, {}}; });
+  cluster.RunFor(absl::Seconds(5));
+  EXPECT_EQ(cluster.StateText({"t", 0}), "1/1[1,2]");
+}
+
 }  // namespace
 }  // namespace synod::broker::controller

@@ -246,10 +246,8 @@ TEST_F(CompactionTest, ThePauseAfterAFailedPassEndsWhenTheDamageIsFound) {
   ASSERT_TRUE(Compact());
   ASSERT_FALSE(Compact());
   harness_->log->DistrustPageCache();
-  for (int64_t offset = 0; offset < 100; ++offset) {
-    std::string bytes;
-    harness_->log->Read(offset, 100, 1, true, &bytes).IgnoreError();
-  }
+  std::string bytes;
+  for (int64_t offset = 0; offset < 100; ++offset) harness_->log->Read(offset, 100, 1, true, &bytes).IgnoreError();
   ASSERT_GT(harness_->log->damaged_from(), 0);
   ASSERT_TRUE(Compact());
   EXPECT_LT(harness_->disk.Contents(segments[0]).size(), before);

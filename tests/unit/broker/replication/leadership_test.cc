@@ -2,49 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/unit/broker/replication/leadership_fixture.h"
+
 namespace synod::broker::replication {
 namespace {
-
-constexpr BrokerId kLeader{1};
-constexpr BrokerId kN{2};
-constexpr BrokerId kK{3};
-
-Registration Life(int64_t czxid) { return {czxid, "disk"}; }
-
-// A leader with two followers, all registered as 101, 102, 103. Times are in seconds.
-class LeadershipTest : public testing::Test {
- protected:
-  Leadership Lead(std::vector<BrokerId> isr, int64_t end = 100, int64_t high_watermark = 100) {
-    cluster::PartitionState state;
-    state.leader = kLeader;
-    state.leader_epoch = LeaderEpoch(5);
-    state.isr = isr;
-    state.version = 7;
-    for (BrokerId id : isr) state.registrations[id] = assignment_.registered[id];
-    return Leadership(kLeader,
-                      {.state = state,
-                       .epoch_start = end,
-                       .synced_offset = end,
-                       .high_watermark = high_watermark,
-                       .now = At(0),
-                       .lag_time_max = absl::Seconds(30)},
-                      assignment_);
-  }
-  static absl::Duration At(int64_t seconds) { return absl::Seconds(1000 + seconds); }
-  void Fetch(Leadership* leadership, BrokerId id, int64_t offset, int64_t end, int64_t second = 1) {
-    leadership->OnFetched(id, assignment_.registered[id].czxid, offset, 0, end, At(second));
-    leadership->CheckInvariants(end);
-  }
-  static std::vector<BrokerId> Isr(const std::optional<cluster::PartitionState>& state) {
-    return state.has_value() ? state->isr : std::vector<BrokerId>{};
-  }
-
-  Assignment assignment_{.replicas = {kLeader, kN, kK},
-                         .registered = {{kLeader, Life(101)}, {kN, Life(102)}, {kK, Life(103)}},
-                         .min_insync_replicas = 2};
-};
-
-using Ids = std::vector<BrokerId>;
 
 TEST_F(LeadershipTest, B6HighWatermarkWaitsForTheSyncedEndOfEveryMember) {
   Leadership leadership = Lead({kLeader, kN, kK});
@@ -163,33 +124,6 @@ TEST_F(LeadershipTest, B31EligibleReplicasStayUntilAnElectedLogIsSynced) {
   EXPECT_TRUE(alone->eligible.empty());
 }
 
-TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) {
-  assignment_.compares_logs = true;
-  Leadership leadership = Lead({kLeader}, /*end=*/100, /*high_watermark=*/80);
-  cluster::PartitionState state = leadership.state();
-  state.eligible[kN] = assignment_.registered.at(kN).log_dir_id;
-  state.eligible_offset = 90;
-  ++state.version;
-  leadership.OnState(state);
-  leadership.OnDamage(true);
-  Fetch(&leadership, kN, 89, 100);
-  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
-  Fetch(&leadership, kN, 90, 100);
-  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
-  ASSERT_EQ(Isr(resigned), Ids{kN});
-  EXPECT_EQ(resigned->leader, kNoBroker);
-  EXPECT_EQ(resigned->alone_at.offset, 90);
-}
-
-TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
-  assignment_.compares_logs = true;
-  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
-  leadership.OnDamage(true);
-  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
-  ASSERT_EQ(Isr(resigned), Ids{kN});
-  EXPECT_EQ(resigned->alone_at, (cluster::LogPosition{kNoEpoch, 90}));
-}
-
 TEST_F(LeadershipTest, B3FirstRecordOfAPartitionBegunAloneWaitsUntilTheStateSaysSo) {
   assignment_.min_insync_replicas = 1;
   Leadership leadership = Lead({kLeader}, 0, 0);
@@ -305,51 +239,6 @@ TEST_F(LeadershipTest, B3TheLeaderTakesOutTheLastOfTheOthersItself) {
   assignment_.registered[kK] = Life(333);
   leadership.SetAssignment(assignment_);
   EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), Ids{kLeader});
-}
-
-TEST_F(LeadershipTest, DamagedLeaderResignsInFavourOfTheOthers) {
-  Leadership leadership = Lead({kLeader, kN, kK});
-  leadership.OnDamage(true);
-  const auto state = leadership.BeginChange(100, At(1));
-  EXPECT_EQ(Isr(state), (Ids{kN, kK}));
-  EXPECT_EQ(state->leader, kNoBroker);
-  EXPECT_EQ(state->leader_epoch, LeaderEpoch(5)) << "the next leader's epoch is the controller's to give";
-  EXPECT_FALSE(state->registrations.contains(kLeader));
-}
-
-TEST_F(LeadershipTest, DamagedLeaderWithoutAnHeirStaysAndTakesOutNobody) {
-  Leadership leadership = Lead({kLeader, kN});
-  leadership.OnDamage(true);
-  assignment_.registered.erase(kN);
-  leadership.SetAssignment(assignment_);
-  EXPECT_FALSE(leadership.WantsChange(100, At(1000))) << "N has what was lost here";
-  assignment_.registered[kN] = {444, "new disk"};
-  leadership.SetAssignment(assignment_);
-  EXPECT_FALSE(leadership.WantsChange(100, At(1000)));
-  leadership.OnDamage(false);
-  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1000))), Ids{kLeader});
-}
-
-TEST_F(LeadershipTest, B44ARestartedMemberTakesOverOnlyOnceItHasTheRecordsBeforeTheDamage) {
-  assignment_.compares_logs = true;
-  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/50);
-  assignment_.registered[kN].czxid = 444;
-  leadership.SetAssignment(assignment_);
-  leadership.OnDamage(true, /*last_from=*/90);
-  EXPECT_FALSE(leadership.CanResign());
-  Fetch(&leadership, kN, 70, 100);
-  EXPECT_FALSE(leadership.CanResign());
-  Fetch(&leadership, kN, 90, 100);
-  EXPECT_TRUE(leadership.CanResign());
-}
-
-TEST_F(LeadershipTest, B47WithoutComparisonsAShortenedLogResignsInFavourOfAnAbsentMember) {
-  Leadership leadership = Lead({kLeader, kN});
-  leadership.OnDamage(true);
-  assignment_.registered.erase(kN);
-  assignment_.end_in_doubt = true;
-  leadership.SetAssignment(assignment_);
-  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), Ids{kN});
 }
 
 TEST_F(LeadershipTest, B3MembersOfBothSetsCountWhileAChangeIsOnItsWay) {

@@ -4,7 +4,7 @@
 
 #include "coordinator/raft/storage/rocksdb_database.h"
 #include "coordinator/raft/storage/rocksdb_record_writer.h"
-#include "coordinator/raft/storage/snapshot_scrubber.h"
+#include "coordinator/raft/storage/rocksdb_scrubber.h"
 #include "tests/support/rocksdb_snapshot_harness.h"
 
 namespace synod::sim {

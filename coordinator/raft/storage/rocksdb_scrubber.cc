@@ -1,4 +1,4 @@
-#include "coordinator/raft/storage/snapshot_scrubber.h"
+#include "coordinator/raft/storage/rocksdb_scrubber.h"
 
 #include <algorithm>
 

@@ -1,0 +1,82 @@
+// When a leader with a damaged log resigns, and in whose favour.
+#include <gtest/gtest.h>
+
+#include "tests/unit/broker/replication/leadership_fixture.h"
+
+namespace synod::broker::replication {
+namespace {
+
+TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader}, /*end=*/100, /*high_watermark=*/80);
+  cluster::PartitionState state = leadership.state();
+  state.eligible[kN] = assignment_.registered.at(kN).log_dir_id;
+  state.eligible_offset = 90;
+  ++state.version;
+  leadership.OnState(state);
+  leadership.OnDamage(true);
+  Fetch(&leadership, kN, 89, 100);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
+  Fetch(&leadership, kN, 90, 100);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_EQ(resigned->leader, kNoBroker);
+  EXPECT_EQ(resigned->alone_at.offset, 90);
+}
+
+TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
+  leadership.OnDamage(true);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_EQ(resigned->alone_at, (cluster::LogPosition{kNoEpoch, 90}));
+}
+
+TEST_F(LeadershipTest, DamagedLeaderResignsInFavourOfTheOthers) {
+  Leadership leadership = Lead({kLeader, kN, kK});
+  leadership.OnDamage(true);
+  const auto state = leadership.BeginChange(100, At(1));
+  EXPECT_EQ(Isr(state), (Ids{kN, kK}));
+  EXPECT_EQ(state->leader, kNoBroker);
+  EXPECT_EQ(state->leader_epoch, LeaderEpoch(5)) << "the next leader's epoch is the controller's to give";
+  EXPECT_FALSE(state->registrations.contains(kLeader));
+}
+
+TEST_F(LeadershipTest, DamagedLeaderWithoutAnHeirStaysAndTakesOutNobody) {
+  Leadership leadership = Lead({kLeader, kN});
+  leadership.OnDamage(true);
+  assignment_.registered.erase(kN);
+  leadership.SetAssignment(assignment_);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1000))) << "N has what was lost here";
+  assignment_.registered[kN] = {444, "new disk"};
+  leadership.SetAssignment(assignment_);
+  EXPECT_FALSE(leadership.WantsChange(100, At(1000)));
+  leadership.OnDamage(false);
+  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1000))), Ids{kLeader});
+}
+
+TEST_F(LeadershipTest, B44ARestartedMemberTakesOverOnlyOnceItHasTheRecordsBeforeTheDamage) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/50);
+  assignment_.registered[kN].czxid = 444;
+  leadership.SetAssignment(assignment_);
+  leadership.OnDamage(true, /*last_from=*/90);
+  EXPECT_FALSE(leadership.CanResign());
+  Fetch(&leadership, kN, 70, 100);
+  EXPECT_FALSE(leadership.CanResign());
+  Fetch(&leadership, kN, 90, 100);
+  EXPECT_TRUE(leadership.CanResign());
+}
+
+TEST_F(LeadershipTest, B47WithoutComparisonsAShortenedLogResignsInFavourOfAnAbsentMember) {
+  Leadership leadership = Lead({kLeader, kN});
+  leadership.OnDamage(true);
+  assignment_.registered.erase(kN);
+  assignment_.end_in_doubt = true;
+  leadership.SetAssignment(assignment_);
+  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), Ids{kN});
+}
+
+}  // namespace
+}  // namespace synod::broker::replication
