@@ -73,6 +73,10 @@ absl::Status RangeRepair::OnFileMissing(int64_t offset) {
   return absl::OkStatus();
 }
 
+void RangeRepair::Reopen(int64_t offset) {
+  parts_.directory.files()->Drop(parts_.segments[parts_.segments.Locate(offset)].file_id);
+}
+
 // ---- finding the damaged bytes ----
 
 absl::StatusOr<IntactPrefix> RangeRepair::FindPlace(size_t i, const SegmentIndex& index, int64_t offset) {

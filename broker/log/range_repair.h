@@ -64,6 +64,8 @@ class RangeRepair {
 
   // If the file that holds `offset` is gone, an empty one takes its place, and all its records become damage.
   absl::Status OnFileMissing(int64_t offset);
+  // Closes the file that holds `offset`, so that the next read sees the one that has its name now.
+  void Reopen(int64_t offset);
   // For damage that an operator gives up. Errors as of Write.
   absl::StatusOr<GapFiller> PlanFiller(const OffsetRange& gap);
 

@@ -226,6 +226,8 @@ void Scrubber::Confirm(Partition* partition, Job* job) {
   const int64_t offset = job->place.offset;
   std::string records;
   log.DistrustPageCache();
+  // A program such as rsync replaces a file by a rename, and the log's descriptor would still read the old one.
+  log.repair().Reopen(offset);
   const absl::StatusOr<size_t> read =
       log.Read(offset, log.end_offset(), kConfirmedAtOnce, /*at_least_one=*/true, &records);
   if (absl::IsUnavailable(read.status()))

@@ -222,6 +222,9 @@ def test_the_scrubber_repairs_what_nobody_reads(site):
     assert metric(follower, "repairs_total") == 0
     flip_value(follower, b"value-5")
     segments(follower)[1].unlink()
+    replacement = Path(follower.data, "replacement")
+    replacement.write_bytes(segments(follower)[0].read_bytes().replace(b"value-0", b"VALUE-0"))
+    replacement.replace(segments(follower)[0])
     wait(lambda: b"".join(map(Path.read_bytes, segments(follower))) == expected and metric(follower, "repairs_total") > 0, "it is repaired")
     assert len(state(site)["isr"]) == 3
 
