@@ -52,7 +52,7 @@ cluster::LinkFault FaultOf(const char* request, int16_t error_code) {
     case ErrorCode::kSecurityDisabled:
       return {cluster::kLinkDenied, std::move(detail)};
     case ErrorCode::kCorruptMessage:
-      return {cluster::kLinkInvalid, std::move(detail)};
+      return {cluster::kLinkInvalid, detail + "; its next records are corrupt, so repair or skip them there"};
     default:
       return {cluster::kLinkUnreachable, std::move(detail)};
   }

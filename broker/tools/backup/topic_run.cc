@@ -152,7 +152,8 @@ absl::Status TopicRun::Append(int32_t partition, std::string_view batches) {
   for (std::string_view rest = batches; !rest.empty(); rest.remove_prefix(batch.size_bytes())) {
     batch = BatchHeader::Decode(rest);
     if (!broker::ChecksumMatches(rest.substr(0, batch.size_bytes())))
-      return absl::DataLossError(absl::StrCat("the leader's batch at offset ", batch.base_offset, " is corrupt"));
+      return absl::DataLossError(absl::StrCat("the leader's batch at offset ", batch.base_offset,
+                                              " is corrupt; `synod topic verify` repairs it"));
   }
   PartitionCopy& copied = copy_.partitions[partition];
   pieces_.push_back({partition, copied.end, batch.next_offset(), batches.size()});

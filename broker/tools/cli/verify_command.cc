@@ -97,7 +97,12 @@ bool PrintVerified(Environment& env, int32_t id, const Verified& verified) {
       absl::StrAppend(&text, "  ", name, ": offsets ", range.from_offset, " to ", range.to_offset - 1,
                       " are damaged, and no replica has supplied them\n");
     }
-    damaged.push_back({{"topic", replica.topic}, {"partition", replica.partition}, {"unrepaired", ranges}});
+    if (replica.more_ranges)
+      absl::StrAppend(&text, "  ", name, ": more ranges are damaged; `synod topic accept-gaps` lists all gaps\n");
+    damaged.push_back({{"topic", replica.topic},
+                       {"partition", replica.partition},
+                       {"unrepaired", ranges},
+                       {"more_unrepaired", replica.more_ranges}});
   }
   if (verified.offline_replicas > 0)
     absl::StrAppend(&text, "  Offline replicas that were not verified: ", verified.offline_replicas, "\n");

@@ -125,14 +125,17 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, c
     offsets_after += std::max<int64_t>(log.end - *newer[i], 0);
     advanced = advanced || origin != frontier;
   }
-  if (page.records.empty() && !page.failures.empty() && !(search && advanced)) {
+  std::string failure;
+  if (!page.failures.empty()) {
     const auto& [id, status] = *page.failures.begin();
-    return absl::UnavailableError(absl::StrCat("cannot read ", source.topic, "/", id, ": ", status.message()));
+    failure = absl::StrCat("cannot read ", source.topic, "/", id, ": ", status.message());
+    if (page.records.empty() && !(search && advanced)) return absl::UnavailableError(failure);
   }
   // A search is expected to take several requests.
   const bool complete = (search || !page.cut_short) && page.failures.empty() && spans.size() == partitions.size();
   return Json{{"records", RecordList(page.records, source.decoder.get())},
               {"complete", complete},
+              {"failure", failure.empty() ? Json() : Json(failure)},
               {"older", offsets_before > 0 ? Json(PageCursorText(older)) : Json()},
               {"newer", offsets_after > 0 ? Json(PageCursorText(newer)) : Json()},
               {"offsets_before", offsets_before},

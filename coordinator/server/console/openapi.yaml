@@ -1014,10 +1014,11 @@ components:
         offset: {type: integer}
     Records:
       type: object
-      required: [records, complete, older, newer, offsets_before, offsets_after, offsets_hidden, scanned_bytes, undecoded]
+      required: [records, complete, failure, older, newer, offsets_before, offsets_after, offsets_hidden, scanned_bytes, undecoded]
       properties:
         records: {type: array, items: {$ref: "#/components/schemas/Record"}}
         complete: {type: boolean, description: "False if a partition could not be read, or, without a filter, a limit on time or bytes ended the read"}
+        failure: {type: [string, "null"], description: "The first partition that could not be read, and why"}
         older: {type: [string, "null"], description: "The cursor for `before`, with the same `partition`; null at the start of the logs"}
         newer: {type: [string, "null"], description: The cursor for `after`; null at their end}
         offsets_before: {type: integer, description: Between the start of the logs and `older`}

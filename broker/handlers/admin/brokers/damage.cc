@@ -21,12 +21,14 @@ void ListDamage(const Partition& partition, protocol::VerifyReplicasResponse* re
   auto& listed = response->damaged.emplace_back();
   listed.topic = partition.name().topic;
   listed.partition = partition.name().partition;
-  for (auto range = partition.log()->NextDamage(0); range.has_value() && listed.ranges.size() < kMaxRangesListed;) {
+  std::optional<log::OffsetRange> range = partition.log()->NextDamage(0);
+  while (range.has_value() && listed.ranges.size() < kMaxRangesListed) {
     const std::optional<Gap> gap = partition.damage().repair().GapAt(range->from);
     const bool stuck = gap.has_value() || !partition.damage().repair().IsInForce();
     listed.ranges.push_back({range->from, gap.has_value() ? gap->range.to : range->to, stuck});
     range = partition.log()->NextDamage(listed.ranges.back().to_offset);
   }
+  listed.more_ranges = range.has_value();
 }
 
 protocol::AcceptGapsResponse GapsRefusal(ErrorCode error, std::optional<std::string> message = std::nullopt) {

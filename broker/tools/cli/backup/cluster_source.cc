@@ -13,6 +13,15 @@
 namespace synod::cli {
 namespace {
 
+absl::Status FetchRefusal(int16_t error_code) {
+  std::string advice;
+  if (error_code == Code(broker::ErrorCode::kCorruptMessage))
+    advice = "; every replica has lost the next records, see `synod topic accept-gaps`";
+  if (error_code == Code(broker::ErrorCode::kKafkaStorageError))
+    advice = "; the leader cannot read the next records, see `synod health`";
+  return absl::FailedPreconditionError(absl::StrCat(kafka::Refusal("Fetch", error_code).message(), advice));
+}
+
 using topic_backup::Sample;
 
 constexpr int32_t kBackupFetchBytes = 8 << 20;
@@ -227,7 +236,7 @@ bool ClusterSource::Fetch(std::span<const Wish> wishes, Take take) {
       for (const auto& answer : topic.partitions) {
         const auto asked = open[leader].extract({topic.topic, answer.partition_index});
         if (asked.empty()) continue;
-        answer.error_code != 0 ? take(asked.mapped(), kafka::Refusal("Fetch", answer.error_code))
+        answer.error_code != 0 ? take(asked.mapped(), FetchRefusal(answer.error_code))
                                : take(asked.mapped(), answer.records.value_or(""));
       }
     }

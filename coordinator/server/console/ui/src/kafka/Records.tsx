@@ -41,9 +41,9 @@ function Stored({ query }: { query: QueryOf<"/topic/records"> }): JSX.Element {
   return (
     <Card title={`Records, ${newestFirst ? "newest" : "oldest"} first`} actions={<>{pager}<button type="button" onClick={polled.refresh}>Refresh</button></>}>
       <Loaded of={polled}>
-        {({ records, complete, offsets_hidden }) => (
+        {({ records, complete, failure, offsets_hidden }) => (
           <>
-            {!complete && <p class="stale-note">Incomplete: a partition did not answer, or the read reached its limit on time or size.</p>}
+            {!complete && <p class="stale-note">Incomplete: {failure ?? "a partition did not answer, or the read reached its limit on time or size"}.</p>}
             <HiddenRecords topic={query.name} offsets={offsets_hidden} />
             <RecordTable topic={query.name} records={newestFirst ? [...records].reverse() : records} empty="There are no records here." />
             <nav class="pager toolbar" aria-label="Pages">{pager}</nav>
