@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/cluster/losses.h"
+#include "broker/replication/log_damage.h"
 #include "broker/replication/replica_rewind.h"
 #include "broker/replication/replica_start.h"
 #include "coordinator/base/check.h"
@@ -268,6 +269,13 @@ void CopiedPartition::AddTo(cluster::LinkReport* report, bool receiving) {
   if (may_pass && now - worked_at_ < kPassingTrouble) fault.reason.clear();
   // The fault is that of an earlier request.
   if (receiving && fault.reason == cluster::kLinkUnreachable) fault.reason.clear();
+  // The copy goes on after a gap, but it must not be promoted while the source may have the records.
+  if (const std::vector<replication::Gap> gaps = replica()->damage().repair().Gaps();
+      fault.reason.empty() && !gaps.empty()) {
+    fault = {cluster::kLinkBlocked,
+             absl::StrCat("the copy has lost the offsets ", gaps.front().range.from, " to ", gaps.front().range.to - 1,
+                          ", which the source may still have; delete the copy, and the link copies it again")};
+  }
   const bool changed = std::exchange(logged_reason_, fault.reason) != fault.reason;
   if (fault.reason.empty()) return;
   fault.topic = name_.topic;

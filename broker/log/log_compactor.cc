@@ -129,7 +129,7 @@ bool LogCompactor::Poll() {
   } else {
     // The log is unchanged. A later pass may succeed once there is space or the replica is repaired.
     const int64_t pause_minutes = absl::IsDataLoss(status) ? 60 : 1;
-    SLOG_WARN_LIMITED("{}: compaction failed; retrying in {} min: {}", directory_.path(), pause_minutes,
+    SLOG_WARN_LIMITED("{}: compaction failed; retrying within {} min: {}", directory_.path(), pause_minutes,
                       std::string(status.message()));
     failed_at_ms_ = plan.now_ms;
     retry_after_ms_ = plan.now_ms + pause_minutes * 60'000;

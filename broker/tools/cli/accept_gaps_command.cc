@@ -95,7 +95,8 @@ void PrintGaps(Environment& env, const TopicPartition& name, const GapsResponse&
     env.Notice(absl::StrCat(subject, ": ", kafka::BrokerNames(unheard),
                             " may still have these records, and has not answered"));
   if (response.compacted)
-    env.Notice(subject + " is compacted: a key that was changed or deleted in a gap may return with its earlier value");
+    env.Notice(subject + " is compacted: a key that was changed or deleted in a gap may return with its earlier value" +
+               (executed ? "" : ", and compaction waits until the gaps are accepted"));
   if (response.transactional)
     env.Notice(subject + " has transactions: aborted ones stay hidden, and committed ones lack their records in a gap");
 }
@@ -131,7 +132,9 @@ int AcceptGaps(Environment& env, const AcceptGapsOptions& o) {
   }
   if (!found) env.Notice("no gap is known; `synod topic verify` looks for damage");
   if (found && !o.execute && code == kExitOk)
-    env.Notice("this was a dry run; add --execute to give the records up, which cannot be undone");
+    env.Notice(
+        "this was a dry run, of the gaps that are known; `synod topic verify` looks for more. Add --execute to give "
+        "the records up, which cannot be undone");
   return code;
 }
 
