@@ -41,6 +41,7 @@ node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Ident
     if (seed.server == config.id) out.address = seed.address;
   }
   out.core.log_cache_bytes = config.log_cache_bytes;
+  out.placement.priority = config.leader_priority;
   out.form_without_peers = config.form_without_peers;
   out.formation_guards = {.lineage = config.lineage,
                           .listen_first = config.reconfig_enabled && ListensForPeers(config)};

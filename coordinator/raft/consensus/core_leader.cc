@@ -178,15 +178,16 @@ void Core::StartReadRound() {
 
 void Core::FinishReadRound() {
   Leader& leader = std::get<Leader>(state_);
-  if (leader.reads.current() == 0) return;
-  size_t confirmed = SelfIsVoter() ? 1 : 0;
-  for (const auto& [identity, peer] : leader.peers) {
-    if (membership_.current().IsVoter(identity) && peer.echoed_round >= leader.reads.current()) ++confirmed;
+  while (leader.reads.oldest() != 0) {
+    size_t confirmed = SelfIsVoter() ? 1 : 0;
+    for (const auto& [identity, peer] : leader.peers) {
+      if (membership_.current().IsVoter(identity) && peer.echoed_round >= leader.reads.oldest()) ++confirmed;
+    }
+    if (confirmed < Majority(membership_.current().VoterCount())) return;
+    const ReadRounds::Round round = leader.reads.Finish();
+    AnswerReads(round.reads, round.index, false);
+    leader_work_ = true;  // the next round may begin
   }
-  if (confirmed < Majority(membership_.current().VoterCount())) return;
-  LogIndex index = leader.reads.index();
-  AnswerReads(leader.reads.Finish(), index, false);
-  leader_work_ = true;  // the next round may begin
 }
 
 void Core::AnswerReads(const std::vector<ReadRounds::Read>& reads, LogIndex index, bool failed) {

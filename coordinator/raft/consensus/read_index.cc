@@ -8,18 +8,22 @@ namespace synod::consensus {
 
 void ReadRounds::Start(uint64_t id, LogIndex index) {
   SYNOD_CHECK(WantsRound());
-  current_ = id;
-  index_ = index;
-  in_round_ = std::exchange(waiting_, {});
+  in_flight_ += waiting_.size();
+  rounds_.push_back({id, index, std::exchange(waiting_, {})});
 }
 
-std::vector<ReadRounds::Read> ReadRounds::Finish() {
-  current_ = 0;
-  return std::exchange(in_round_, {});
+ReadRounds::Round ReadRounds::Finish() {
+  Round round = std::move(rounds_.front());
+  rounds_.erase(rounds_.begin());
+  in_flight_ -= round.reads.size();
+  return round;
 }
 
 std::vector<ReadRounds::Read> ReadRounds::Abandon() {
-  std::vector<Read> reads = Finish();
+  std::vector<Read> reads;
+  while (!rounds_.empty()) {
+    for (const Read& read : Finish().reads) reads.push_back(read);
+  }
   reads.insert(reads.end(), waiting_.begin(), waiting_.end());
   waiting_.clear();
   return reads;

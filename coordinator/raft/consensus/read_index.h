@@ -10,8 +10,9 @@
 
 namespace synod::consensus {
 
-// Leader. One round is in flight at a time and serves all reads that waited when it began; those that come later wait
-// for the next, because only answers to messages sent after a read came may confirm it.
+// Leader. A round serves all reads that waited when it began; those that come later need the next, because only answers
+// to messages sent after a read came may confirm it. Rounds overlap while few reads are in flight. Under a higher load
+// they wait for each other, so that each serves more reads with the same messages.
 class ReadRounds {
  public:
   // Who asked: a local read (server 0), or the question of a follower.
@@ -20,23 +21,29 @@ class ReadRounds {
     uint64_t id = 0;
   };
 
+  struct Round {
+    uint64_t id = 0;
+    LogIndex index;
+    std::vector<Read> reads;
+  };
+  static constexpr size_t kOverlappingReads = 4;
+
   void Add(Read read) { waiting_.push_back(read); }
-  bool WantsRound() const { return current_ == 0 && !waiting_.empty(); }
+  bool WantsRound() const { return !waiting_.empty() && in_flight_ < kOverlappingReads; }
   // Begins round `id` for all that wait; they may be served at `index`, the commit index now.
   void Start(uint64_t id, LogIndex index);
-  // 0: none is in flight.
-  uint64_t current() const { return current_; }
-  LogIndex index() const { return index_; }
-  // The round in flight was confirmed by a majority: returns the reads it serves.
-  std::vector<Read> Finish();
+  // The ids of the newest and of the oldest round in flight; 0: there is none.
+  uint64_t current() const { return rounds_.empty() ? 0 : rounds_.back().id; }
+  uint64_t oldest() const { return rounds_.empty() ? 0 : rounds_.front().id; }
+  // A majority has confirmed the oldest round, or a later one.
+  Round Finish();
   // Leadership is lost: returns all reads, served by nobody.
   std::vector<Read> Abandon();
 
  private:
   std::vector<Read> waiting_;
-  std::vector<Read> in_round_;
-  uint64_t current_ = 0;
-  LogIndex index_;
+  std::vector<Round> rounds_;
+  size_t in_flight_ = 0;  // the reads of all rounds
 };
 
 // Follower. Reads that came since the last question share the next one.

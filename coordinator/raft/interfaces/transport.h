@@ -73,10 +73,18 @@ struct RosterNotice {
 struct Acknowledged {
   LogIndex index;
 };
+// L18: how well the sender would lead. A peer that has sent none on its connection has these defaults.
+struct Fitness {
+  uint32_t priority = 0;       // leaderPriority; 0 while it cannot take over
+  uint32_t sync_ms = 0;        // the median of its last log syncs; 0 if they are quick
+  uint32_t voters_missed = 0;  // to which it has no connection
+  Term requested_term;         // begins with a transfer that an operator has asked the sender for
+  bool operator==(const Fitness&) const = default;
+};
 
 using PeerMessage = std::variant<consensus::Message, Forward, ForwardCredit, ServiceMessage, RepairRequest, RepairReply,
                                  SnapshotOffer, SnapshotData, SnapshotProgress, SnapshotRequest, DigestReport,
-                                 RosterNotice, Acknowledged, HistoryReport>;
+                                 RosterNotice, Acknowledged, HistoryReport, Fitness>;
 
 // What a server says of itself in the handshake (and while no ensemble exists, D10).
 struct PeerHello {

@@ -21,6 +21,7 @@ LogWriter::LogWriter(interfaces::LogStorage* log, const Clock* clock, absl::Dura
 
 absl::Status LogWriter::Append(absl::Span<const consensus::Entry> entries, LogIndex commit) {
   SYNOD_RETURN_IF_ERROR(log_->Append(entries, commit));
+  for (const consensus::Entry& entry : entries) waiting_bytes_ += entry.payload->size();
   last_append_ = clock_->Monotonic();
   mark_written_ = false;
   MaybeSync();
@@ -31,7 +32,11 @@ void LogWriter::MaybeSync() {
   if (log_->SyncInFlight() || !log_->NeedsSync()) return;
   sync_started_ = clock_->Monotonic();
   stall_logged_ = false;
-  log_->StartSync(scope_.Bind([this](const absl::StatusOr<interfaces::SyncDone>& done) { synced_(done); }));
+  syncing_bytes_ = std::exchange(waiting_bytes_, 0);
+  log_->StartSync(scope_.Bind([this](const absl::StatusOr<interfaces::SyncDone>& done) {
+    syncing_bytes_ = 0;
+    synced_(done);
+  }));
 }
 
 absl::Status LogWriter::MaybeWriteMark(absl::Duration now, LogIndex commit) {

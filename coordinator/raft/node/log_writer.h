@@ -26,6 +26,9 @@ class LogWriter {
   absl::Status MaybeWriteMark(absl::Duration now, LogIndex commit);
   // Whether the sync in flight is stalled. Logs a warning the first time.
   bool CheckStalled(absl::Duration now);
+  absl::Duration sync_started() const { return sync_started_; }
+  // Of the entries that were appended and whose sync has not ended.
+  uint64_t unsynced_bytes() const { return syncing_bytes_ + waiting_bytes_; }
   // No callback runs afterwards.
   void Stop() { scope_.Cancel(); }
 
@@ -36,6 +39,8 @@ class LogWriter {
   const SyncCallback synced_;
   absl::Duration last_append_;
   absl::Duration sync_started_;
+  uint64_t syncing_bytes_ = 0;
+  uint64_t waiting_bytes_ = 0;
   bool mark_written_ = false;
   bool stall_logged_ = false;
   TaskScope scope_;

@@ -67,7 +67,8 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
                                       [this](absl::Status status) { Fatal(std::move(status)); }})),
       repairs_(deps_.log, deps_.transport, &peers_),
       digests_(config.core.self, config.digest_every, deps_.state_machine, deps_.transport, &peers_),
-      roster_(config.core.self, config.seeds, {deps_.transport, deps_.state_machine, &peers_, &member_, &sender_}) {}
+      roster_(config.core.self, config.seeds, {deps_.transport, deps_.state_machine, &peers_, &member_, &sender_}),
+      placement_(self(), config.placement, deps_.transport, &peers_) {}
 
 Node::~Node() { Stop(); }
 
@@ -136,6 +137,7 @@ void Node::OnPeerUp(const interfaces::PeerHello& hello) {
   if (hello.ensemble != member_.ensemble()) return;
   roster_.Introduce(*core_, hello);
   digests_.ReportTo(peer);
+  placement_.OnPeerUp(peer);
   if (LeadingAndCaughtUp()) proposer_.GrantInitialCredit(peer, core_->term());
   deps_.observer->OnPeerUp(peer);
   MaybeResubmit();
@@ -146,6 +148,7 @@ void Node::OnPeerDown(ServerId peer) {
   if (!peers_.OnDisconnected(peer)) return;
   member_.OnPeerDown(peer);
   history_->OnPeerDown(peer);
+  placement_.OnPeerDown(peer);
   if (!core_) return;
   if (peer == leader()) proposer_.OnLeaderDisconnected();
   sender_.OnPeerDown(peer);
@@ -188,6 +191,9 @@ void Node::OnTick() {
   sender_.Tick(now);
   unloader_->Tick(*core_, now);
   KeepRoster(now);
+  // A membership change may have moved the leadership away from this server on purpose.
+  const bool settled = !roster_.removed() && !roster_.roster().state.changing();
+  placement_.Tick(*core_, /*able=*/settled && deps_.state_machine->loaded() && !DiskLow(), now);
   // After a snapshot, a restart no longer replays the entries that the marks came from (D15).
   if (!receiver_.finishing() && scheduler_.IsDue() && SaveHistory(/*retry=*/false))
     scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), [](const auto&) {});
@@ -224,7 +230,7 @@ void Node::Drain() {
   draining_ = true;
   if (!receiver_.finishing()) ApplyHeld();  // the snapshot found no room
   while (!fatal_) {
-    if (LeadingAndCaughtUp() && !digests_.writes_stopped()) proposer_.MaybePropose(*core_);
+    if (LeadingAndCaughtUp() && !digests_.writes_stopped()) proposer_.MaybePropose(*core_, writer_.unsynced_bytes());
     if (!core_->HasOutput()) break;
     CarryOut(core_->TakeOutput());
   }
@@ -296,6 +302,7 @@ void Node::OnRoleChange(const consensus::RoleChange& change) {
 
 void Node::OnSynced(const absl::StatusOr<interfaces::SyncDone>& done) {
   if (fatal_ || !Durable(done.status())) return;
+  placement_.OnSynced(Now() - writer_.sync_started(), Now());
   core_->SetDiskStalled(false);
   core_->LogSynced(done->through, done->cut_counter);
   writer_.MaybeSync();
@@ -386,6 +393,12 @@ consensus::ProposeResult Node::TransferLeadership(ServerId target) {
   return result;
 }
 
+consensus::ProposeResult Node::TransferLeadershipOnRequest(ServerId target) {
+  const consensus::ProposeResult result = TransferLeadership(target);
+  if (result == consensus::ProposeResult::kAccepted) placement_.OnTransferRequested(term());
+  return result;
+}
+
 void Node::SetDiskLow(bool low) {
   disk_low_ = low;
   TellDiskLow();
@@ -419,6 +432,7 @@ NodeStatus Node::Status() const {
   status.snapshot_bytes = deps_.snapshots->bytes_on_disk();
   status.writes_stopped = digests_.writes_stopped();
   status.refusing_growth = ShortOf() != interfaces::Shortage::kNone;
+  status.slow_sync_ms = placement_.SlowSyncMs(Now());
   status.since_leader_heard = leading() ? absl::ZeroDuration() : Now() - leader_heard_;
   status.roster = roster_.roster();
   status.removed = roster_.removed();

@@ -25,6 +25,7 @@
 #include "coordinator/raft/node/ensemble_member.h"
 #include "coordinator/raft/node/event_log.h"
 #include "coordinator/raft/node/formation.h"
+#include "coordinator/raft/node/leader_placement.h"
 #include "coordinator/raft/node/log_writer.h"
 #include "coordinator/raft/node/peer_table.h"
 #include "coordinator/raft/node/proposer.h"
@@ -61,6 +62,7 @@ struct NodeConfig {
   size_t snapshot_chunk_bytes = 256 << 10;
   FormationGuards formation_guards;
   uint64_t unload_from_bytes = 64 << 20;  // a state of this size is unloaded before a snapshot is received (D9)
+  LeaderPlacement::Options placement;
 };
 
 // What the layers above hear from the node, on the loop.
@@ -139,6 +141,7 @@ struct NodeStatus {
   uint64_t queued_bytes = 0;     // of commands that wait to be logged
   bool writes_stopped = false;   // D13: no majority agrees on the state
   bool refusing_growth = false;  // L11
+  uint32_t slow_sync_ms = 0;     // not 0: its log syncs take this long, far longer than its peers' (L18)
   consensus::Configuration configuration;
   std::vector<ServerId> connected;    // peers of this ensemble whose connection is up, ascending
   absl::Duration since_leader_heard;  // how old a local read may be (W1)
@@ -177,6 +180,8 @@ class Node final : public interfaces::TransportListener {
 
   // 0: the most up-to-date voter. kInvalid: the target is not a connected voter.
   consensus::ProposeResult TransferLeadership(ServerId target);
+  // The same for an operator, whose choice no priority undoes (L18).
+  consensus::ProposeResult TransferLeadershipOnRequest(ServerId target);
   // Writes a snapshot now; `done` when durable, with the number of records written.
   void TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done);
   // The disk reserve is reached, or free again (L11). Writes that grow are refused while a majority lacks room.
@@ -256,6 +261,7 @@ class Node final : public interfaces::TransportListener {
   void Handle(const consensus::Identity& from, interfaces::DigestReport report);
   void Handle(const consensus::Identity& from, const interfaces::RosterNotice& notice);
   void Handle(const consensus::Identity& from, interfaces::HistoryReport report);
+  void Handle(const consensus::Identity& from, const interfaces::Fitness& fitness);
 
   const NodeConfig config_;
   NodeDependencies deps_;
@@ -280,6 +286,7 @@ class Node final : public interfaces::TransportListener {
   RepairExchange repairs_;
   DigestExchange digests_;
   RosterDriver roster_;
+  LeaderPlacement placement_;
 
   std::vector<consensus::Entry> held_;  // committed while a snapshot goes live, to be applied behind it
   bool was_leader_ = false;             // at the last role change

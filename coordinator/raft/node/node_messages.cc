@@ -82,4 +82,8 @@ void Node::Handle(const consensus::Identity& from, interfaces::DigestReport repo
 
 void Node::Handle(const consensus::Identity&, const interfaces::RosterNotice& notice) { roster_.OnNotice(notice); }
 
+void Node::Handle(const consensus::Identity& from, const interfaces::Fitness& fitness) {
+  placement_.OnReport(from.server, fitness);
+}
+
 }  // namespace synod::node

@@ -93,12 +93,15 @@ bool Proposer::RaiseVersion(const consensus::Configuration& configuration, const
   return true;
 }
 
-// The commands that arrive during a sync become one entry. With an idle disk a command is proposed at once.
-void Proposer::MaybePropose(consensus::Core& core) {
+// The commands that arrive during a sync become one entry. With an idle disk a command is proposed at once, and so it
+// is when the followers have committed everything without this server's disk (L8).
+void Proposer::MaybePropose(consensus::Core& core, uint64_t unsynced_bytes) {
   SYNOD_CHECK(own_term_applied_);
   if (proposals_.empty()) return;
   const bool disk_busy = deps_.log->SyncInFlight() || deps_.log->NeedsSync();
-  if (disk_busy && proposals_.bytes() < options_.entry_bytes_max) return;
+  if (disk_busy && unsynced_bytes >= options_.queue_bytes_max) return;
+  const bool followers_idle = core.commit() == core.last_index() && core.configuration().VoterCount() > 1;
+  if (disk_busy && !followers_idle && proposals_.bytes() < options_.entry_bytes_max) return;
   const bool uncommitted = core.commit() < deps_.log->last_index();
   if (uncommitted && proposals_.bytes() < kLargeBatchBytes && deps_.delay->ShouldWait()) return;
   deps_.delay->OnBatchSent();

@@ -61,8 +61,9 @@ class Proposer {
   // Queues the command to be proposed, or the refusal that replaces it. `from` is the forwarding server, or 0.
   // REQUIRES own_term_applied().
   void Admit(const consensus::Core& core, ServerId from, std::string command, interfaces::Shortage shortage);
-  // Proposes one entry, unless it is better to wait for the previous one. REQUIRES own_term_applied().
-  void MaybePropose(consensus::Core& core);
+  // Proposes one entry, unless it is better to wait for the previous one. The log may have as many
+  // `unsynced_bytes` as the queue holds. REQUIRES own_term_applied().
+  void MaybePropose(consensus::Core& core, uint64_t unsynced_bytes);
   // A leader returns the credit of the commands that it proposed. Any other server forwards what its credit allows.
   void Flush(const consensus::Core& core);
 

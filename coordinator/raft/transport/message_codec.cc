@@ -124,6 +124,14 @@ void Put(Message m, Builder* b) {
   for (const Entry& entry : m.entries) PutEntry(entry, b);
 }
 
+// Bytes that a later release appends are ignored.
+absl::StatusOr<PeerMessage> GetFitness(std::string_view payload) {
+  ByteReader in(payload);
+  const interfaces::Fitness m{GetU32(&in), GetU32(&in), GetU32(&in), Term(in.Varint())};
+  if (!in.ok()) return absl::DataLossError("malformed fitness report");
+  return m;
+}
+
 absl::StatusOr<PeerMessage> GetConsensus(ByteReader* in, const consensus::Identity& from, ServerId to) {
   Message m;
   uint8_t type = in->U8();
@@ -147,18 +155,33 @@ absl::StatusOr<PeerMessage> GetConsensus(ByteReader* in, const consensus::Identi
   if (count > in->remaining() / kMinEntryBytes) in->Fail();
   for (uint64_t i = 0; i < count && in->ok(); ++i) m.entries.push_back(GetEntry(in));
   SYNOD_RETURN_IF_ERROR(in->Finish("consensus message"));
-  if (m.type != MessageType::kReadIndexReply || m.term != Term(0) || m.entries.size() != 1) return m;
+  if (m.term != Term(0) || m.entries.size() != 1) return m;
+  if (m.type == MessageType::kReadIndex) return GetFitness(*m.entries[0].payload);
+  if (m.type != MessageType::kReadIndexReply) return m;
   SYNOD_ASSIGN_OR_RETURN(interfaces::HistoryReport report, interfaces::HistoryReport::Decode(*m.entries[0].payload));
   return report;
 }
 
-// The report must be the first message of a connection, before the peer's release is known. Releases up to 0.4 close
-// the connection on a new kind of frame, but silently drop a consensus message of term 0.
-void Put(const interfaces::HistoryReport& report, Builder* b) {
+// For reports that are sent whatever the peer's release is. An older release closes the connection on a new kind of
+// frame, but silently drops a consensus message of term 0.
+void PutCarried(MessageType type, std::string payload, Builder* b) {
   Message carrier;
-  carrier.type = MessageType::kReadIndexReply;
-  carrier.entries.emplace_back().payload = MakeSharedBytes(report.Encode());
+  carrier.type = type;
+  carrier.entries.emplace_back().payload = MakeSharedBytes(std::move(payload));
   Put(std::move(carrier), b);
+}
+
+void Put(const interfaces::HistoryReport& report, Builder* b) {
+  PutCarried(MessageType::kReadIndexReply, report.Encode(), b);
+}
+
+void Put(const interfaces::Fitness& m, Builder* b) {
+  ByteWriter out;
+  out.Varint(m.priority);
+  out.Varint(m.sync_ms);
+  out.Varint(m.voters_missed);
+  out.Varint(m.requested_term.value());
+  PutCarried(MessageType::kReadIndex, out.Take(), b);
 }
 
 void Put(Forward m, Builder* b) {
@@ -344,6 +367,7 @@ constexpr Row kRows[] = {
     {FrameKind::kSnapshotProgress, Lane::kUrgent}, {FrameKind::kSnapshotRequest, Lane::kUrgent},
     {FrameKind::kDigestReport, Lane::kUrgent},     {FrameKind::kRosterNotice, Lane::kUrgent},
     {FrameKind::kAcknowledged, Lane::kUrgent},     {FrameKind::kConsensus, Lane::kUrgent},
+    {FrameKind::kConsensus, Lane::kUrgent},
 };
 static_assert(std::size(kRows) == std::variant_size_v<PeerMessage>);
 

@@ -131,6 +131,7 @@ struct ServerConfig {
   bool snapshot_records_set = false;                                  // snapCount is in the file
   bool snapshot_bytes_set = false;                                    // snapSizeLimitInKb is
   absl::Duration slow_operation = absl::Milliseconds(500);            // slowOperationMs
+  uint32_t leader_priority = 0;                                       // leaderPriority (L18)
   bool form_without_peers = false;                                    // formWithoutPeers (D10)
   bool await_migration = false;                                       // awaitMigration (Z4)
   EnsembleId lineage;                                                 // ensembleId (M8); 0: not given

@@ -224,6 +224,7 @@ void AddEnsemble(RawConfig* raw, Setters* setters) {
        ShownTicks(raw, &c.sync_limit, "electionTimeoutMin and electionTimeoutMax control failure detection")},
       {"electionTimeoutMin", Millis(&c.election_timeout_min, 50, 60000)},
       {"electionTimeoutMax", Millis(&c.election_timeout_max, 50, 120000)},
+      {"leaderPriority", Integer(&c.leader_priority, 0, 1000)},
       {"formWithoutPeers", FormWithoutPeers(raw)},
       {"awaitMigration", Boolean(&c.await_migration)},
       {"ensembleId", LineageId(&c.lineage)},

@@ -207,6 +207,40 @@ Finding CheckDisks(const EnsembleView& view) {
                   absl::StrCat("Free some space before writes are refused.", kSeeFullDisk));
 }
 
+// L18
+Finding CheckSlowDisks(const EnsembleView& view) {
+  for (const ServerView& server : view.servers) {
+    if (server.state == nullptr || server.state->slow_sync_ms() == 0) continue;
+    return HealthOf("warning",
+                    absl::StrCat("The log syncs of server ", server.id, " take ", server.state->slow_sync_ms(),
+                                 " ms, far longer than those of the other servers."),
+                    absl::StrCat("Check its disk. Writes will be that slow if another server fails.", kSeeSlow));
+  }
+  return std::nullopt;
+}
+
+// A voter that some servers are connected to and others are not is running, so the network is at fault.
+Finding CheckLinks(const EnsembleView& view) {
+  for (const ServerView& other : view.servers) {
+    const auto servers_that_see = [&](bool connected) {
+      return ServersWhere(view, [&](const ServerView& s) {
+        return other.voter && s.voter && s.id != other.id && s.state != nullptr && s.state->role() != "starting" &&
+               absl::c_any_of(s.state->members(), [&](const v1::PeerState::Member& member) {
+                 return member.id() == other.id && member.connected() == connected;
+               });
+      });
+    };
+    const Ids cut = servers_that_see(false);
+    if (cut.empty() || servers_that_see(true).empty()) continue;
+    return HealthOf(
+        "warning",
+        absl::StrCat("Servers ", std::min(cut[0], other.id), " and ", std::max(cut[0], other.id),
+                     " cannot reach each other, but the ensemble has a quorum."),
+        absl::StrCat("Check the network between their peer ports: the next election may need it.", kSeeDown));
+  }
+  return std::nullopt;
+}
+
 // The overview is open to everybody, so it names no client.
 Finding CheckSharedResources(const EnsembleView& view) {
   for (const ServerView& server : view.servers) {
@@ -294,9 +328,9 @@ Finding CheckClocks(const EnsembleView& view) {
 
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
-  for (const auto check :
-       {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckServersUp, CheckDisks,
-        CheckSharedResources, CheckMembershipChange, CheckFollowers, CheckMigration, CheckClocks}) {
+  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckLinks,
+                           CheckServersUp, CheckDisks, CheckSlowDisks, CheckSharedResources, CheckMembershipChange,
+                           CheckFollowers, CheckMigration, CheckClocks}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
   if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");
@@ -323,6 +357,7 @@ std::string ProblemOf(const ServerView& server, const EnsembleView& view) {
   if (state.damaged_records() != 0) return absl::StrCat("damaged log records: ", state.damaged_records());
   if (!state.report().problem().empty()) return Printable(state.report().problem());
   if (state.disk_low()) return "low on disk space";
+  if (state.slow_sync_ms() != 0) return absl::StrCat("log syncs take ", state.slow_sync_ms(), " ms");
   if (state.refusing_growth()) return "refuses writes that add data";
   return IsLagging(server) || !state.report().ready() ? "catching up" : "";
 }

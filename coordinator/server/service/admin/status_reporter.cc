@@ -91,6 +91,7 @@ ServerStatus StatusReporter::Status() const {
   out.waiting_to_serve = deps_.founding.closed();
   out.fence_wait_remaining = deps_.founding.Remaining(deps_.clock.Monotonic());
   out.state_machine_version = state.version_in_force();
+  out.slow_sync_ms = status.slow_sync_ms;
   out.damaged_records = status.core.damaged.size();
   out.writes_stopped = status.writes_stopped;
   out.refusing_growth = status.refusing_growth;

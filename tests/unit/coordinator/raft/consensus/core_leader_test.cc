@@ -284,6 +284,25 @@ TEST(CoreReads, OneRoundServesAllReadsThatWait) {
   EXPECT_EQ(reply->read_index, LogIndex(1));
 }
 
+// L9
+TEST(CoreReads, RoundsOverlapWhileFewReadsAreInFlight) {
+  LoneCore lone;
+  lone.Start();
+  lone.LeadEstablished();
+  std::vector<uint64_t> rounds;
+  for (size_t i = 0; i <= ReadRounds::kOverlappingReads; ++i) {
+    lone.core().RequestRead();
+    lone.Run();
+    const Message* const append = lone.Said(MessageType::kAppend, 2);
+    if (append != nullptr && (rounds.empty() || append->read_round != rounds.back()))
+      rounds.push_back(append->read_round);
+  }
+  ASSERT_EQ(rounds.size(), ReadRounds::kOverlappingReads);
+  lone.Acknowledge(k2, 1, rounds[1]);
+  EXPECT_EQ(lone.said.reads.size(), 2u);
+  EXPECT_GT(lone.Said(MessageType::kAppend, 2)->read_round, rounds.back());
+}
+
 // L9, D10: a guest's echo is no confirmation.
 TEST(CoreReads, EchoesOfNonVotersConfirmNothing) {
   LoneCore lone(1, MakeConfiguration({1, 2, 3}, {4}));

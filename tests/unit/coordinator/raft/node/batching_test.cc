@@ -92,6 +92,37 @@ TEST_F(BatchingTest, ABusyFollowerForwardsInTimeThoughItsDiskHangs) {
 }
 
 // L8
+TEST_F(BatchingTest, ALeaderWhoseSyncIsSlowGoesOnAtTheSpeedOfItsFollowersUpToABound) {
+  Up(2);
+  Up(3);
+  Lead();
+  const auto commit_without_leader = [this] {
+    for (const uint32_t server : {2U, 3U}) {
+      consensus::Message reply = From(server, MessageType::kAppendReply, node_->term());
+      reply.match = log_.last_index();
+      node_->OnPeerMessage(Id(server), reply);
+    }
+    Settle();
+  };
+  FinishSync();
+  const LogIndex before = log_.last_index();
+  Submit(1);
+  Submit(1);
+  EXPECT_EQ(log_.last_index(), before + 1);
+  commit_without_leader();
+  EXPECT_EQ(log_.last_index(), before + 2);
+
+  for (int megabytes = 0; megabytes < 40; ++megabytes) {
+    ASSERT_EQ(node_->Submit(std::string(1 << 20, 'x')), SubmitResult::kQueued);
+    commit_without_leader();
+  }
+  EXPECT_EQ(log_.last_index(), before + 2 + (NodeConfig().queue_bytes_max >> 20));
+  FinishSync();
+  FinishSync();
+  EXPECT_GT(log_.last_index(), before + 2 + (NodeConfig().queue_bytes_max >> 20));
+}
+
+// L8
 TEST_F(BatchingTest, AnEntryIsFlushedToThePeersBeforeItIsWritten) {
   Up(2);
   Lead();

@@ -91,6 +91,7 @@ std::vector<PeerMessage> Samples() {
   out.push_back(interfaces::DigestReport{LogIndex(90), 0xfeedface, 2, 9, true});
   out.push_back(interfaces::RosterNotice{"state"});
   out.push_back(interfaces::Acknowledged{LogIndex(91)});
+  out.push_back(interfaces::Fitness{7, 150, 1, Term(9)});
   out.push_back(interfaces::HistoryReport{{{LogIndex(4), Term(1), std::nullopt}, {LogIndex(5), Term(2), 0}},
                                           {LogIndex(92), Term(2), 0xfeedface},
                                           {LogIndex(93), Term(3), std::nullopt},

@@ -87,6 +87,11 @@ TEST(Health, NamesTheWorstProblem) {
     r.at_leader(2).set_voter(false);
     r.Kill(2);
   });
+  expect(3, "warning +1 Servers 2 and 3 cannot reach each other", [](Reports& r) {
+    r.Hide(2);
+    r.of(3).mutable_members(1)->set_connected(false);
+  });
+  expect(3, "warning +1 The log syncs of server 2 take 150 ms", [](Reports& r) { r.of(2).set_slow_sync_ms(150); });
   expect(3, "warning +1 Server 2 is catching up", [](Reports& r) { r.of(2).set_commit_index(5000); });
   expect(3, "warning +1 Server 2 is low on disk", [](Reports& r) { r.of(2).set_disk_low(true); });
   expect(3, "warning +1 Server 2 has damaged", [](Reports& r) { r.of(2).set_damaged_records(1); });
