@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -27,8 +29,8 @@ struct SlotClaim {
   auto operator<=>(const SlotClaim&) const = default;
 };
 
-// Loop thread only. One transaction is on its way at a time: what it left undone can be sent again without overtaking
-// anything.
+// Loop thread only. A slot is in at most one of the transactions that are on their way, so what one leaves undone can
+// be sent again without overtaking anything. Slots share no znodes, and do not wait for each other.
 class WriteQueue {
  public:
   // kNone                     durable
@@ -45,12 +47,13 @@ class WriteQueue {
   WriteQueue(cluster::Store* store, const Clock* clock, Executor* executor, absl::Duration interval,
              std::function<void(SlotClaim, Trouble)> in_trouble);
 
-  // `writes` take effect together, behind all that was added before; none: `done` tells that those have their outcome,
-  // and that the claim holds. `removes`: how many nodes they delete at most. At most kMaxWrites of them and
-  // Store::kMaxBytes. `done` never runs inside this call.
+  // `writes` take effect together, behind all of the slot that was added before; none: `done` tells that those have
+  // their outcome, and that the claim holds. `removes`: how many nodes they delete at most. At most kMaxWrites of them
+  // and Store::kMaxBytes. `done` never runs inside this call.
   void Add(SlotClaim claim, std::vector<cluster::Write> writes, Done done, size_t removes = 0);
   static constexpr size_t kMaxWrites = 500;
   static constexpr size_t kMaxRemoves = 4000;  // the ensemble deletes 5,000 nodes in one transaction at most
+  static constexpr size_t kMaxInFlight = 8;    // transactions
   // What was added so far does not wait for the end of the interval.
   void Hurry();
   // The claim is given up: whoever waits for writes under it is told `error` now. What is on its way may still be done.
@@ -67,16 +70,27 @@ class WriteQueue {
     std::vector<cluster::Write> writes;
     Done done;  // null: was told already
     size_t removes = 0;
+    bool alone = false;  // it gets a transaction of its own
   };
+  struct Transaction {
+    std::vector<SlotClaim> checks;  // with which it begins; sorted
+    std::vector<Entry> entries;
+  };
+  using Sent = std::list<Transaction>::iterator;
 
+  bool CanSend() const;
   void SendSoon();
   void Send();
-  void Finish(const cluster::WriteOutcome& outcome);
+  // Takes the first entries of the slots that are not busy, as many as fit.
+  Transaction TakeNext();
+  void Finish(Sent sent, const cluster::WriteOutcome& outcome);
+  // Frees its slots.
+  std::vector<Entry> End(Sent sent);
   // The transaction was not done: its entries go first again.
-  void Requeue();
+  void Requeue(Sent sent);
   void Answer(std::vector<Entry> entries, ErrorCode error);
   // Conflict at the write with this index: takes the entries out that it concerns.
-  void TakeOut(size_t failed);
+  void TakeOut(Transaction* transaction, size_t failed);
 
   cluster::Store* const store_;
   const Clock* const clock_;
@@ -84,10 +98,8 @@ class WriteQueue {
   const absl::Duration interval_;
   const std::function<void(SlotClaim, Trouble)> in_trouble_;
   std::deque<Entry> waiting_;
-  std::vector<Entry> sent_;        // the transaction on its way
-  std::vector<SlotClaim> checks_;  // with which it begins
-  size_t send_alone_ = 0;          // the next entries get a transaction each
-  bool is_out_ = false;
+  std::list<Transaction> sent_;
+  std::set<int32_t> busy_;  // their slots
   bool timer_ = false;
   absl::Duration next_send_ = -absl::InfiniteDuration();
   uint64_t transactions_ = 0;

@@ -73,7 +73,7 @@ TEST_F(WriteQueueTest, B8EachTransactionBeginsWithTheChecksOfItsSlots) {
   EXPECT_THAT(log, ElementsAre("/a NONE", "/b NONE", "/c NONE"));
 }
 
-TEST_F(WriteQueueTest, OneAtATimeAndNoneSoonerThanTheInterval) {
+TEST_F(WriteQueueTest, OneAtATimeForASlotAndNoneSoonerThanTheInterval) {
   Add(1, "/a");
   Run();
   Add(1, "/b");
@@ -84,6 +84,24 @@ TEST_F(WriteQueueTest, OneAtATimeAndNoneSoonerThanTheInterval) {
   Run();
   EXPECT_EQ(loop.now() - before, absl::Milliseconds(5));
   EXPECT_THAT(store.commits, SizeIs(2));
+}
+
+TEST_F(WriteQueueTest, B8OtherSlotsDoNotWaitUpToABound) {
+  for (int32_t slot = 0; slot <= int32_t{WriteQueue::kMaxInFlight}; ++slot) {
+    Add(0, absl::StrCat("/first", slot));
+    Add(slot, absl::StrCat("/", slot));
+    Run();
+  }
+  ASSERT_THAT(store.commits, SizeIs(WriteQueue::kMaxInFlight));
+  EXPECT_THAT(store.Paths(), ElementsAre("/synod/group_slots/7", "/7"));
+  store.Answer(WriteResult::kMayBeDone);
+  Run();
+  EXPECT_THAT(log, ElementsAre("7 unknown", "/7 NOT_COORDINATOR"));
+  EXPECT_THAT(store.Paths(), ElementsAre("/synod/group_slots/8", "/8"));
+  store.commits[0].second({WriteResult::kDone});
+  Run();
+  ASSERT_THAT(store.Paths(), SizeIs(1 + WriteQueue::kMaxInFlight));
+  EXPECT_EQ(store.Paths()[1], "/first1");
 }
 
 TEST_F(WriteQueueTest, WhatALostSlotLeftUndoneIsSentAgainInOrder) {
