@@ -53,6 +53,10 @@ ImageDelta ClusterImage::Replace(const std::vector<ZnodeChange>& nodes, int64_t 
 }
 
 int64_t ClusterImage::zxid() const { return parts_->zxid; }
+int64_t ClusterImage::mzxid(const std::string& path) const {
+  const auto found = parts_->mzxids.find(path);
+  return found == parts_->mzxids.end() ? 0 : found->second;
+}
 const std::string& ClusterImage::cluster_id() const { return parts_->cluster_id; }
 void ClusterImage::ExpectClusterId(std::string id) { parts_->expected_cluster_id = std::move(id); }
 const std::string& ClusterImage::expected_cluster_id() const { return parts_->expected_cluster_id; }

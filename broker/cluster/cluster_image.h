@@ -39,7 +39,7 @@ struct Endpoint {
 
 using Features = std::set<std::string, std::less<>>;  // features.h
 
-// What is wrong with a broker's disks (B23).
+// What is wrong with a broker's disks (B23), and with its connections to the others (B48).
 struct DiskReport {
   using Replicas = std::map<TopicId, std::set<int32_t>>;
   std::map<std::string, std::string> directories;  // by path, those that are "slow", "full" or "offline"
@@ -53,6 +53,8 @@ struct DiskReport {
     std::vector<BrokerId> unheard = {};  // replicas that may have the records
     bool operator==(const Gaps&) const = default;
   } gaps = {};
+  int32_t sync_ms = 0;                     // roughly how long its slowest syncs keep taking; 0: they are quick
+  std::vector<BrokerId> unreachable = {};  // registered brokers that do not answer it
   bool operator==(const DiskReport&) const = default;
 };
 
@@ -275,6 +277,8 @@ class ClusterImage {
 
   // Every change up to here is in the image. 0: nothing was read yet.
   int64_t zxid() const;
+  // Of the last change of a znode that the image holds; 0: it has none at this path.
+  int64_t mzxid(const std::string& path) const;
   const std::string& cluster_id() const;  // /cluster/id; empty: none yet
   // The cluster that this broker belongs to: as given here, or else the first id that the image shows.
   void ExpectClusterId(std::string id);

@@ -1,7 +1,9 @@
 #include "broker/cluster/disk_report.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace synod::broker::cluster {
 namespace {
@@ -51,6 +53,8 @@ Json EncodeDiskReport(const DiskReport& report) {
                {"slow", EncodeReportedReplicas(report.slow)},
                {"offline", EncodeReportedReplicas(report.offline)}};
   if (report.gaps.replicas > 0) json["gaps"] = EncodeReportedGaps(report.gaps);
+  if (report.sync_ms > 0) json["sync_ms"] = report.sync_ms;
+  if (!report.unreachable.empty()) json["unreachable"] = Numbers(report.unreachable);
   return json;
 }
 
@@ -65,14 +69,26 @@ DiskReport DecodeDiskReport(const Parsed& json) {
   report.slow = DecodeReportedReplicas(Member(json, "slow"));
   report.offline = DecodeReportedReplicas(Member(json, "offline"));
   report.gaps = DecodeReportedGaps(Member(json, "gaps"));
+  if (!ReadNumber(json, "sync_ms", &report.sync_ms).ok() || report.sync_ms < 0) report.sync_ms = 0;
+  const Parsed* const unreachable = Member(json, "unreachable");
+  if (unreachable != nullptr && !ReadIdList(*unreachable, &report.unreachable).ok()) report.unreachable.clear();
   return report;
+}
+
+absl::Duration UsualSyncTime(const std::map<BrokerId, BrokerInfo>& brokers, BrokerId self) {
+  std::vector<int32_t> times;
+  for (const auto& [id, broker] : brokers) {
+    if (id != self) times.push_back(broker.disks.sync_ms);
+  }
+  std::ranges::sort(times);
+  return times.empty() ? absl::InfiniteDuration() : absl::Milliseconds(times[times.size() / 2]);
 }
 
 void DiskReports::Set(BrokerId broker, const DiskReport& report, std::map<std::string, TopicInfo>* topics,
                       ImageDelta* delta) {
   const DiskReport old = std::exchange(reports_[broker], report);
   if (report == DiskReport()) reports_.erase(broker);
-  if (report == old) return;
+  if (report.slow == old.slow && report.offline == old.offline) return;
   for (auto& [name, topic] : *topics) {
     for (int32_t index = 0; index < std::ssize(topic.partitions); ++index) {
       if (Apply(topic.id, index, &topic.partitions[index])) delta->partitions.insert({name, index});

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
 #include "broker/cluster/log_comparison.h"
+#include "broker/cluster/reachability.h"
 #include "broker/cluster/topic_config.h"
 
 namespace synod::broker::controller {
@@ -103,8 +104,10 @@ class Candidates {
   // Of a registered broker. Among equals the leader stays, so nothing moves while all disks are slow.
   int Reluctance(BrokerId id) const {
     const bool slow = Contains(partition_.slow, id) || Contains(rules_.passed_over, id);
-    return (Assigned(id) ? 0 : 16) + (Leaving(id) ? 8 : 0) + (slow ? 4 : 0) + (Unchanged(id) ? 0 : 2) +
-           (Registered(id)->maintenance ? 1 : 0);
+    // One cut link moves no leader, but no leadership moves to either of its ends if there is a choice.
+    const bool cut = id != state_.leader && cluster::HasCutLink(partition_, brokers_, id);
+    return (Assigned(id) ? 0 : 64) + (Leaving(id) ? 32 : 0) + (Contains(rules_.isolated, id) ? 16 : 0) +
+           (slow ? 8 : 0) + (Unchanged(id) ? 0 : 4) + (Registered(id)->maintenance ? 2 : 0) + (cut ? 1 : 0);
   }
   // The replicas by preference, then those in sync that are none any more (a reassignment was cancelled).
   std::vector<BrokerId> InOrder() const {

@@ -33,6 +33,7 @@ struct ElectionRules {
   LeaderEpoch epoch_floor = kNoEpoch;      // of a linked topic (C2)
   bool requested = false;                  // an operator asked for an unclean election
   std::vector<BrokerId> passed_over = {};  // they did not catch up in this handover, and count as slow (B41)
+  std::vector<BrokerId> isolated = {};     // see cluster::IsolatedReplicas (B50)
 };
 
 // How a new partition begins: with those of its replicas that are registered. nullopt: none is; it waits for one. A
@@ -42,9 +43,9 @@ std::optional<cluster::PartitionState> FirstState(const cluster::PartitionInfo& 
 
 // What follows for a partition that has a state. nullopt: it is good as it is. The leader stays if it can. The next one
 // is the first in the order of the assignment that is in the in-sync set, registered, and has the log directory named
-// there; brokers that restarted since, are in maintenance, slow, leaving, or no replicas any more, come last. Without
-// any the partition has no leader and keeps its in-sync set. Epoch + 1 in every case; version and controller epoch are
-// as before.
+// there; brokers that restarted since, are in maintenance, slow, cut off, leaving, or no replicas any more, come last.
+// Without any the partition has no leader and keeps its in-sync set. Epoch + 1 in every case; version and controller
+// epoch are as before.
 std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& partition, const Brokers& brokers,
                                                  const ElectionRules& rules);
 

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/reachability.h"
 
 namespace synod::broker::controller {
 namespace {
@@ -17,6 +18,7 @@ std::string CauseOfRemoval(BrokerId id, const cluster::PartitionInfo& partition,
   if (broker->second.leaving) return absl::StrCat("controlled shutdown of broker ", id.value());
   if (!Contains(partition.replicas, id)) return "reassignment";
   if (Contains(partition.slow, id)) return absl::StrCat("slow log directory of broker ", id.value());
+  if (cluster::HasCutLink(partition, brokers, id)) return absl::StrCat("broker ", id.value(), " is unreachable");
   return broker->second.maintenance ? absl::StrCat("maintenance of broker ", id.value()) : otherwise;
 }
 

@@ -86,6 +86,9 @@ struct BrokerOptions {
   absl::Duration link_sync_interval = absl::Seconds(5);             // synod.link.sync.interval.ms
   // synod.absent.replica.wait.ms: how long an election waits for a replica that matters only if another is outdated
   absl::Duration absent_replica_wait = absl::Seconds(6);
+  // zookeeper.session.timeout.ms: a broker that is silent for this long counts as unreachable (B48)
+  absl::Duration peer_timeout = absl::Seconds(6);
+  bool removes_silent_followers = true;  // unless the file sets replica.lag.time.max.ms (B49)
   // ---- requests ----
   int32_t fetch_max_bytes = 57671680;            // fetch.max.bytes
   int32_t socket_request_max_bytes = 104857600;  // socket.request.max.bytes

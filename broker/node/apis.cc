@@ -48,6 +48,7 @@ Apis::Apis(const handlers::DataParts& data, handlers::Admin* admin, group::Group
       transactions_(data, peers, groups, &producer_ids_),
       offsets_topic_({data.options, data.image, data.store, data.clock, data.loop, groups}),
       shares_(data) {
+  groups_.admin.SetNewerLeaders(&data.replicas->newer_leaders());
   produce_.SetTransactions(transactions_.partitions());
   transactions_.Serve(dispatch);
   ServeRecords(throttler, dispatch);
@@ -120,7 +121,13 @@ void Apis::ServeRecords(users::Throttler* throttler, handlers::Dispatch* dispatc
       {0, 0}, [this](const RequestInfo&, const AcceptGapsRequest& request, Respond<AcceptGapsResponse> respond) {
         respond(handlers::AcceptGaps(data_, request));
       });
-  for (const ApiKey own : {ApiKey::kReadRange, ApiKey::kVerifyReplicas, ApiKey::kAcceptGaps}) dispatch->Hide(own);
+  dispatch->Serve<ListLeaderChangesRequest>({0, 0}, [this](const RequestInfo&, const ListLeaderChangesRequest& request,
+                                                           Respond<ListLeaderChangesResponse> respond) {
+    respond(replication::ListLeaderChanges(*data_.image, request));
+  });
+  for (const ApiKey own :
+       {ApiKey::kReadRange, ApiKey::kVerifyReplicas, ApiKey::kAcceptGaps, ApiKey::kListLeaderChanges})
+    dispatch->Hide(own);
   dispatch->Serve<AlterReplicaLogDirsRequest>(
       {0, 2}, [this](const RequestInfo&, const AlterReplicaLogDirsRequest& request,
                      Respond<AlterReplicaLogDirsResponse> respond) {

@@ -16,7 +16,7 @@ Node::Node(Parts parts)
              &dispatch_),
       lost_leaders_(parts_.fetches, parts_.loop, [this] { admin_.OnImage({}); }),
       replicas_({parts_.options, parts_.clock, parts_.loop, parts_.volumes, parts_.store, parts_.image, &lost_leaders_,
-                 parts_.on_fatal, parts_.on_disk_report}),
+                 parts_.on_fatal, parts_.on_disk_report, [this] { admin_.OnImage({}); }}),
       controller_({parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()}),
       groups_(parts_.options, parts_.image, parts_.store, parts_.clock, parts_.loop, random_.Fork()),
       admin_(parts_.options, parts_.image, parts_.store, parts_.loop, random_.Fork()),
@@ -26,6 +26,7 @@ Node::Node(Parts parts)
       waits_(parts_.loop),
       links_({admin_.parts(), parts_.clock, &replicas_, &groups_, parts_.fetches, parts_.sources}) {
   admin_.metadata.SetLostLeaders(&lost_leaders_.brokers());
+  admin_.metadata.SetNewerLeaders(&replicas_.newer_leaders());
   admin_.configs.SetProcess(parts_.process_settings);
 }
 

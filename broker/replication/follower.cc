@@ -187,7 +187,8 @@ Taken Follower::TakeDivergence(const Answer& answer) {
   // A leader that copied a compacted log does not know the epochs of which no record is left.
   diverged_by_compaction_ =
       !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
-  if ((unclean || to < partition_.high_watermark()) && !replica_log_.SetAside(to)) {
+  if ((unclean || to < partition_.high_watermark() || partition_.AcknowledgedInIsolation(to)) &&
+      !replica_log_.SetAside(to)) {
     refusal_ = "is copying the records that its leader lacks to quarantine";
     return Taken::kRefused;
   }

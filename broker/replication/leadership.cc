@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "broker/cluster/mixed_cluster.h"
 #include "coordinator/base/check.h"
 
@@ -16,6 +15,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       epoch_start_(beginning.epoch_start),
       epoch_before_(beginning.last_epoch),
       lag_time_max_(beginning.lag_time_max),
+      silence_max_(beginning.silence_max),
       began_at_(beginning.now),
       replicas_changed_at_(beginning.now),
       first_log_start_(beginning.log_start),
@@ -64,17 +64,7 @@ void Leadership::OnFetched(BrokerId id, int64_t czxid, int64_t offset, int64_t l
     const absl::Duration caught_up_at = same_life ? follower.caught_up_at : -absl::InfiniteDuration();
     follower = Follower{.czxid = czxid, .caught_up_at = caught_up_at};
   }
-  // Under steady load it never has the end of this moment; that it has the end of its last fetch says as much.
-  if (offset >= leader_end) {
-    follower.caught_up_at = now;
-  } else if (offset >= follower.end_at_fetch) {
-    follower.caught_up_at = std::max(follower.caught_up_at, follower.fetched_at);
-  }
-  follower.removed = false;
-  follower.synced_offset = offset;
-  follower.log_start_offset = log_start_offset;
-  follower.fetched_at = now;
-  follower.end_at_fetch = leader_end;
+  follower.OnFetched(offset, log_start_offset, leader_end, now);
   Advance();
 }
 
@@ -113,6 +103,17 @@ void Leadership::SetState(cluster::PartitionState state) {
 
 // The other disks may be full too. A new leader therefore stays for a while, so that consumers are still served.
 void Leadership::OnDiskFull(absl::Duration now) { disk_full_ = now - began_at_ >= lag_time_max_; }
+
+// A follower may have had no reason to fetch from this broker before the epoch began.
+bool Leadership::OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, int64_t leader_end,
+                            absl::Duration now) {
+  bool any = false;
+  for (auto& [id, follower] : followers_) {
+    if (follower.synced_offset < leader_end) follower.silence = std::min(silence_of(id), now - began_at_);
+    any |= follower.silence >= silence_max_;
+  }
+  return any;
+}
 
 void Leadership::OnTime(absl::Duration now) {
   now_ = now;
@@ -227,7 +228,7 @@ void Leadership::Advance() {
   // Who has nearly caught up is waited for; else it would run after a moving mark for ever (specification 15.3).
   for (const auto& [id, follower] : followers_) {
     if (InMaximalSet(id) || !IsReplica(id) || Contains(assignment_.leaving, id)) continue;
-    if (!RegisteredNow(id, follower.czxid) || IsSlower(id)) continue;
+    if (!RegisteredNow(id, follower.czxid) || IsSlower(id) || follower.silence >= silence_max_) continue;
     if (now_ - follower.caught_up_at <= lag_time_max_) offset = std::min(offset, follower.synced_offset);
   }
   // Whatever is committed with the last follower must lie below the position that its removal records (B26).
@@ -272,6 +273,20 @@ void Leadership::DropSlow(int64_t leader_end, absl::Duration now, cluster::Parti
     std::erase(wanted->isr, id);
     wanted->registrations.erase(id);
   }
+}
+
+// Followers that are cut off at the same time do not reach the limit at the same time. If the first were removed, they
+// might no longer be enough to take over (B50).
+void Leadership::DropSilent(cluster::PartitionState* wanted) const {
+  const auto silence = [this](BrokerId id) {
+    return followers_.contains(id) ? followers_.at(id).silence : absl::Duration();
+  };
+  const auto fetching = std::ranges::count_if(wanted->isr, [&](BrokerId id) {
+    return id == self_ || (silence(id) < silence_max_ / 2 && (IsThere(id) || !Contains(state_.isr, id)));
+  });
+  if (damaged_ || fetching < std::max(assignment_.min_insync_replicas, 2)) return;
+  std::erase_if(wanted->isr, [&](BrokerId id) { return silence(id) >= silence_max_; });
+  std::erase_if(wanted->registrations, [wanted](const auto& entry) { return !Contains(wanted->isr, entry.first); });
 }
 
 cluster::LogPosition Leadership::PositionAt(int64_t offset, LeaderEpoch earlier) const {
@@ -376,7 +391,7 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
 
 std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, absl::Duration now) const {
   if (changing_.has_value() || state_.leader != self_) return std::nullopt;
-  if (damaged_ || (disk_full_ && OthersCanGoOn(leader_end))) {
+  if (damaged_ || (assignment_.replaceable && under_min_insync()) || (disk_full_ && OthersCanGoOn(leader_end))) {
     if (std::optional<cluster::PartitionState> without = Resignation()) return without;
   }
   if (!assignment_.journaled) return std::nullopt;
@@ -402,6 +417,7 @@ std::optional<cluster::PartitionState> Leadership::Wanted(int64_t leader_end, ab
     }
     wanted.isr.push_back(id);
   }
+  DropSilent(&wanted);
   DropSlow(leader_end, now, &wanted);
   if (!NoteSoleMember(&wanted)) return std::nullopt;
   const bool same = wanted.isr.size() == state_.isr.size() && wanted.eligible == state_.eligible && !LacksPosition() &&
@@ -438,14 +454,10 @@ Leadership::Removal Leadership::ExplainRemoval(BrokerId id, int64_t leader_end, 
   const auto found = followers_.find(id);
   if (!IsThere(id) || found == followers_.end()) return {"restarted", ""};
   const Follower& follower = found->second;
-  if (follower.synced_offset < 0) return {"is lagging", "; it has not fetched in this leader epoch"};
-  const std::string offsets = absl::StrCat("; it is at offset ", follower.synced_offset, " of ", leader_end);
-  if (follower.synced_offset < high_watermark_) return {"lost acknowledged records", offsets};
-  if (follower.caught_up_at == -absl::InfiniteDuration())
-    return {"is lagging", offsets + " and has not reached the end of the log in this leader epoch"};
-  return {"is lagging",
-          absl::StrCat(offsets, " and last caught up ", absl::ToInt64Milliseconds(now - follower.caught_up_at),
-                       " ms ago (replica.lag.time.max.ms is ", absl::ToInt64Milliseconds(lag_time_max_), ")")};
+  if (follower.silence >= silence_max_) return {"stopped fetching", follower.DescribePosition(leader_end)};
+  if (follower.synced_offset >= 0 && follower.synced_offset < high_watermark_)
+    return {"lost acknowledged records", follower.DescribePosition(leader_end)};
+  return {"is lagging", follower.DescribeLag(leader_end, now, lag_time_max_)};
 }
 
 Leadership::Removal Leadership::RemovalOf(BrokerId id) const {

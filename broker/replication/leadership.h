@@ -12,10 +12,12 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
+#include "broker/replication/follower_progress.h"
 
 namespace synod::broker::replication {
 
@@ -34,6 +36,7 @@ struct Assignment {
   bool linked = false;              // only a link writes to the partition
   bool agrees_start = false;        // the feature is in force, so the state says where the log starts (B39)
   bool end_in_doubt = false;        // the leader's log may have been longer (B47)
+  bool replaceable = false;         // the leader is isolated and the sole member, and an eligible replica is not (B50)
 };
 
 class Leadership {
@@ -49,6 +52,8 @@ class Leadership {
     int64_t log_start = 0;
     // No record from here on was acknowledged by any leader; -1: not known.
     int64_t unacknowledged_from = -1;
+    // A follower that lacks records and has not fetched for this long leaves the in-sync set (B49).
+    absl::Duration silence_max = absl::InfiniteDuration();
   };
   Leadership(BrokerId self, Beginning beginning, Assignment assignment);
 
@@ -81,6 +86,8 @@ class Leadership {
   void OnDiskFull(absl::Duration now);
   // The agreed start is to rise this far. Unless it is `urgent`, it only goes along with the next change.
   void WantStart(const AgreedStart& start, bool urgent);
+  // Notes for how long the followers that lack records have not fetched. Returns whether one is past `silence_max`.
+  bool OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, int64_t leader_end, absl::Duration now);
   // Time passes: who was about to join and is silent holds nobody up any longer.
   void OnTime(absl::Duration now);
 
@@ -149,16 +156,7 @@ class Leadership {
   void CheckInvariants(int64_t leader_end) const;
 
  private:
-  struct Follower {
-    int64_t czxid = 0;           // of the life that fetched last; 0: none in this epoch
-    int64_t synced_offset = -1;  // what it has; -1: it has not said
-    int64_t log_start_offset = -1;
-    absl::Duration caught_up_at = -absl::InfiniteDuration();
-    absl::Duration fetched_at = -absl::InfiniteDuration();
-    int64_t end_at_fetch = INT64_MAX;
-    bool serves_consumers = false;
-    bool removed = false;  // from the in-sync set, since its last fetch
-  };
+  using Follower = FollowerProgress;
   void SetState(cluster::PartitionState state);
   std::optional<cluster::PartitionState> Wanted(int64_t leader_end, absl::Duration now) const;
   bool SuccessorIsReady() const;
@@ -187,6 +185,8 @@ class Leadership {
   bool IsSlower(BrokerId id) const { return Contains(assignment_.slow, id) && !Contains(assignment_.slow, self_); }
   // Removes slow replicas from `wanted`, as long as min.insync.replicas stay.
   void DropSlow(int64_t leader_end, absl::Duration now, cluster::PartitionState* wanted) const;
+  // Removes silent members from `wanted`, if two replicas and min.insync.replicas stay that still fetch.
+  void DropSilent(cluster::PartitionState* wanted) const;
   bool LacksPosition() const;
   // Sets `alone_at` and `eligible` of `wanted`. False: not yet, because records that an earlier leader committed may
   // not be synced.
@@ -205,6 +205,7 @@ class Leadership {
   const int64_t epoch_start_;
   const LeaderEpoch epoch_before_;  // of the record before epoch_start_
   const absl::Duration lag_time_max_;
+  const absl::Duration silence_max_;
   const absl::Duration began_at_;
   absl::Duration replicas_changed_at_;  // a broker registered or left, or this epoch began
   const int64_t first_log_start_;

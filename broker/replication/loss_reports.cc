@@ -52,8 +52,11 @@ bool ReportTruncation(const Partition& partition, int64_t offset) {
   if (offset >= log.end_offset() || partition.follower().diverged_by_compaction()) return true;
   if (partition.unacknowledged_from() >= 0 && offset >= partition.unacknowledged_from()) return true;
   cluster::Loss loss = LossOfReplica(cluster::kTruncatedLoss, partition, offset, log.end_offset(), log.last_epoch());
+  const char* const uncommitted = partition.AcknowledgedInIsolation(offset)
+                                      ? "were acknowledged with acks=1 or 0 while no follower could reach this broker"
+                                      : "may have been committed";
   loss.reason = absl::StrCat("the leader lacks these records, which ",
-                             offset < partition.high_watermark() ? "include committed ones" : "may have been committed",
+                             offset < partition.high_watermark() ? "include committed ones" : uncommitted,
                              "; the broker moves them to quarantine: see `synod topic quarantine`");
   loss.possible = offset >= partition.high_watermark();
   loss.acknowledged = ElectionAcceptedSince(partition, log.last_epoch()) || RewindPermitted(partition);
@@ -103,10 +106,10 @@ bool ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end,
       LossAt(cluster::kCorruptRecordsLoss, kNoBroker, partition.topic_id(), {partition.name(), from, end},
              absl::StrCat(partition.log()->EpochAt(end - 1).value(), "/", end));
   loss.broker = partition.directory()->broker();
+  // The reason names no topic, so that the gaps of one disk share an entry of the list.
   loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),
                              " are corrupt or missing, and no other replica has them. Consumers stop there: check the "
-                             "disks, and see `synod topic accept-gaps ",
-                             partition.name().topic, "`");
+                             "disks, and see `synod topic accept-gaps`");
   if (accepted) loss.reason = "these records were corrupt or missing, and `synod topic accept-gaps` gave them up";
   loss.acknowledged = accepted;
   return partition.directory()->losses()->Report(std::move(loss));

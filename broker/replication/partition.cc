@@ -146,16 +146,19 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   ++surroundings_->counts.leaderships;
   const int64_t end = log()->end_offset();
   unacknowledged_from_ = std::min(unacknowledged_from(), end);
+  const BrokerOptions& options = *surroundings_->options;
   leadership_.emplace(state.leader,
                       Leadership::Beginning{.state = state,
                                             .epoch_start = end,
                                             .synced_offset = own_offset(),
                                             .high_watermark = high_watermark(),
                                             .now = surroundings_->clock->Monotonic(),
-                                            .lag_time_max = surroundings_->options->replica_lag_time_max,
+                                            .lag_time_max = options.replica_lag_time_max,
                                             .last_epoch = log()->last_epoch(),
                                             .log_start = log()->start_offset(),
-                                            .unacknowledged_from = unacknowledged_from_},
+                                            .unacknowledged_from = unacknowledged_from_,
+                                            .silence_max = options.removes_silent_followers ? options.peer_timeout
+                                                                                            : absl::InfiniteDuration()},
                       std::move(assignment));
   // The first agreed start includes what was erased on purpose. It may be a deletion that an absent replica has missed.
   if (const int64_t erased = log()->erased_offset(); !state.start.has_value())
@@ -290,6 +293,7 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
 bool Partition::AcknowledgeAlone(int64_t end) {
   if (!leadership_.has_value() || leadership_->hands_over()) return false;
   leadership_->OnAcknowledgedAlone(end);
+  acknowledged_alone_ = end;
   return true;
 }
 
@@ -417,6 +421,11 @@ void Partition::CheckInSync() {
   leadership_->OnTime(surroundings_->clock->Monotonic());
   Settle();
   MaybeWantChange();
+}
+
+void Partition::CheckSilentFollowers(absl::FunctionRef<absl::Duration(BrokerId)> silence_of) {
+  if (!leadership_.has_value() || high_watermark() >= log()->end_offset()) return;
+  if (leadership_->OnSilences(silence_of, log()->end_offset(), surroundings_->clock->Monotonic())) CheckInSync();
 }
 
 void Partition::MaybeWantChange() {

@@ -14,6 +14,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/cluster/link_znodes.h"
@@ -115,7 +116,13 @@ class Partition {
   int64_t unacknowledged_from() const {
     return leadership_ ? leadership_->unacknowledged_from() : unacknowledged_from_;
   }
-  void SetUnacknowledgedFrom(int64_t offset) { unacknowledged_from_ = offset; }
+  void SetUnacknowledgedFrom(int64_t offset) {
+    unacknowledged_from_ = offset;
+    acknowledged_alone_ = 0;
+  }
+  // It was isolated when it last led, so what it acknowledged alone is set aside before it is truncated (B50).
+  void SetIsolated(bool isolated) { isolated_ = isolated; }
+  bool AcknowledgedInIsolation(int64_t offset) const { return isolated_ && offset < acknowledged_alone_; }
   // It leads, or may be elected for its log, so the cluster counts on its committed records even before their sync.
   void OnCandidate() { reported_ |= high_watermark() > 0; }
 
@@ -172,6 +179,8 @@ class Partition {
                          bool serves_consumers = false);
   // Looks after followers that stay behind, and after damage that somebody met in this log. Called by a timer.
   void CheckInSync();
+  // Call every second, with PeerWatch::FetchSilence (B49).
+  void CheckSilentFollowers(absl::FunctionRef<absl::Duration(BrokerId)> silence_of);
   // The state to write over leadership()->state(); nullopt: none.
   std::optional<cluster::PartitionState> BeginInSyncChange();
   // Leadership's OnChangeDone and OnChangeNotDone.
@@ -234,6 +243,7 @@ class Partition {
   ReplicaLog replica_log_;
   bool reported_;                     // although own_offset() may be 0, as when a log was just opened
   int64_t unacknowledged_from_ = -1;  // until a leader has accepted this log
+  int64_t acknowledged_alone_ = 0;    // likewise: the end of what it acknowledged without waiting for followers
   std::unique_ptr<Follower> follower_;
   std::unique_ptr<ReplicaRewind> rewind_;
   std::unique_ptr<ReplicaStart> start_;
@@ -241,6 +251,7 @@ class Partition {
   Waits deletion_waits_;
   uint64_t next_wait_ = 0;
   int64_t checkpointed_end_ = -1;
+  bool isolated_ = false;
   bool compaction_held_ = false;
   bool compacting_ = false;
   bool retired_ = false;

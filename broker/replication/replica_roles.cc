@@ -1,11 +1,13 @@
 #include "broker/replication/replica_roles.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/link_image.h"
+#include "broker/cluster/reachability.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/replication/replica_rewind.h"
 #include "broker/replication/replica_start.h"
@@ -34,6 +36,8 @@ void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info)
     return epoch != state->leader_epoch && !Contains(info.replicas, parts_.self) &&
            Contains(info.replicas, state->leader);
   };
+  if (partition->leadership() != nullptr)
+    partition->SetIsolated(Contains(IsolatedReplicasOf(*partition, info), parts_.self));
   // NOLINTNEXTLINE(bugprone-branch-clone): the first and the last case rest for different reasons
   if (!state.has_value() || state->leader == kNoBroker || parts_.progress->registration().czxid == 0) {
     partition->Rest();
@@ -49,7 +53,8 @@ void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info)
   } else if (state->leader == parts_.self) {
     // What was given to an earlier life of this broker is not its own any more: others may have gone on since (B3).
     auto elected = state->registrations.find(state->leader);
-    const bool mine = elected != state->registrations.end() && elected->second == parts_.progress->registration();
+    const bool mine = elected != state->registrations.end() && elected->second == parts_.progress->registration() &&
+                      parts_.newer->Of(partition->name()) == nullptr;
     if (mine) parts_.fetchers->Remove(partition);
     mine ? Lead(partition, info) : partition->Rest();
   } else if (LeaderIsRegistered(*parts_.image, *state) && !about_to_be_removed()) {
@@ -97,6 +102,17 @@ bool ReplicaRoles::Rewind(Partition* partition, LeaderEpoch epoch) const {
   return partition->rewind().Apply(topic->partition(partition->name().partition), epoch);
 }
 
+// Those that are still to join count once they are in: copying a partition must not stop it.
+int32_t ReplicaRoles::MinInsyncReplicasOf(const Partition& partition, const cluster::PartitionInfo& info) const {
+  return cluster::MinInsyncReplicas(*parts_.hosted->SettingsOf(partition.name().topic),
+                                    info.replicas.size() - info.adding.size());
+}
+
+std::vector<BrokerId> ReplicaRoles::IsolatedReplicasOf(const Partition& partition,
+                                                       const cluster::PartitionInfo& info) const {
+  return cluster::IsolatedReplicas(info, parts_.image->brokers(), MinInsyncReplicasOf(partition, info));
+}
+
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {
   Assignment assignment{.replicas = info.replicas, .slow = info.slow};
   assignment.compares_logs = cluster::IsInForce(*parts_.image, cluster::kLogComparisonFeature);
@@ -112,9 +128,13 @@ Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster:
   };
   for (BrokerId id : info.replicas) add(id);
   for (BrokerId id : info.state->isr) add(id);
-  // Those that are still to join count once they are in: copying a partition must not stop it.
-  assignment.min_insync_replicas = cluster::MinInsyncReplicas(*parts_.hosted->SettingsOf(partition.name().topic),
-                                                              info.replicas.size() - info.adding.size());
+  assignment.min_insync_replicas = MinInsyncReplicasOf(partition, info);
+  const std::vector<BrokerId> isolated = IsolatedReplicasOf(partition, info);
+  // The controller replaces an isolated leader by a member. Only the leader knows what the eligible replicas have.
+  assignment.replaceable = info.state->isr.size() == 1 && Contains(isolated, parts_.self) &&
+                           std::ranges::any_of(info.state->eligible, [&](const auto& eligible) {
+                             return !Contains(isolated, eligible.first);
+                           });
   return assignment;
 }
 

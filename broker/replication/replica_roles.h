@@ -3,8 +3,10 @@
 
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/newer_leaders.h"
 #include "broker/model/ids.h"
 #include "broker/replication/fetchers.h"
 #include "broker/replication/hosted_replicas.h"
@@ -25,6 +27,7 @@ class ReplicaRoles {
     const ImageProgress* progress = nullptr;
     const HostedReplicas* hosted = nullptr;
     Fetchers* fetchers = nullptr;
+    const cluster::NewerLeaders* newer = nullptr;
   };
   explicit ReplicaRoles(const Parts& parts) : parts_(parts) {}
 
@@ -46,6 +49,8 @@ class ReplicaRoles {
   void Lead(Partition* partition, const cluster::PartitionInfo& info);
   // Applies the permit of `synod link rewind`, if there is one (C3). False: it may not lead yet.
   bool Rewind(Partition* partition, LeaderEpoch epoch) const;
+  int32_t MinInsyncReplicasOf(const Partition& partition, const cluster::PartitionInfo& info) const;
+  std::vector<BrokerId> IsolatedReplicasOf(const Partition& partition, const cluster::PartitionInfo& info) const;
   Assignment AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const;
 
   const Parts parts_;

@@ -38,7 +38,7 @@ Replicas::Replicas(Parts parts)
                     .on_speed_changed = [this] { offline_.ReportSoon(); },
                     .losses = &loss_reporter_},
                    parts_.volumes),
-      offline_({parts_.loop, parts_.image, &directories_, &hosted_, parts_.on_disk_report}),
+      offline_({parts_.loop, parts_.image, &directories_, &hosted_, &peer_watch_, parts_.on_disk_report}),
       moves_({parts_.options, parts_.clock, parts_.loop, parts_.image, &directories_,
               [this](const TopicPartition& name) { return hosted_.Find(name); },
               std::bind_front(&Replicas::OnSwitched, this)}),
@@ -54,9 +54,9 @@ Replicas::Replicas(Parts parts)
               if (!closed_) Update(name);
             }),
       hosted_(parts_.options, parts_.image),
-      fetchers_({parts_.options, parts_.clock, parts_.loop, &deadlines_, &follower_throttle_, parts_.fetches, &events_},
+      fetchers_({parts_.options, parts_.clock, parts_.loop, &deadlines_, &follower_throttle_, &peer_watch_, &events_},
                 &progress_),
-      roles_({parts_.options->id, parts_.image, &progress_, &hosted_, &fetchers_}),
+      roles_({parts_.options->id, parts_.image, &progress_, &hosted_, &fetchers_, &newer_leaders_}),
       opener_({&surroundings_, parts_.image, &progress_, &directories_, &hosted_, &offline_, &lost_, &remover_, &moves_,
                &fetchers_, &loss_detector_}),
       clean_close_({&deadlines_, &directories_, std::bind_front(&HostedReplicas::ForEach, &hosted_),
@@ -84,6 +84,9 @@ absl::Status Replicas::Start() {
       if (std::exchange(last, fullness()) != fullness()) offline_.ReportSoon();
       // A move that LogDirectories::Reconcile could not finish for lack of descriptors.
       if (directories_.all_open() && !directory->contents()->ready.empty()) disk_failures_.OnReopened();
+      hosted_.ForEachIn(directory, [this](const std::shared_ptr<Partition>& partition) {
+        partition->CheckSilentFollowers([this](BrokerId id) { return peer_watch_.FetchSilence(id); });
+      });
       RetryPostponed();
       if (progress_.complete()) loss_detector_.Check();
       loss_reporter_.Update();
@@ -95,12 +98,15 @@ absl::Status Replicas::Start() {
                       parts_.image, [this](const TopicPartition& name) { return hosted_.Find(name); }}));
     if (started.ok()) upkeep_.back()->Start();
   }
+  if (started.ok()) peer_watch_.Start();
   return started;
 }
 
 void Replicas::CloseCleanly(absl::AnyInvocable<void(absl::Status)> done) {
   closed_ = true;
   fetchers_.Clear();
+  peer_watch_.Stop();
+  leader_changes_.SetSessionHeld(true);
   moves_.Stop();
   disk_failures_.Stop();
   for (const auto& upkeep : upkeep_) upkeep->Stop();
@@ -130,14 +136,29 @@ void Replicas::OnRegistered(const Registration& registration) {
   if (closed_) return;
   progress_.OnRegistered(registration);
   fetchers_.Clear();
+  peer_watch_.OnRegistered();
   lost_.OnRegistered(registration);
   complete_ = false;
   progress_.complete() ? OnImageComplete() : UpdateAll();
 }
 
+void Replicas::SetSessionHeld(bool held) {
+  session_held_ = held;
+  if (!closed_) leader_changes_.SetSessionHeld(held);
+}
+
+void Replicas::OnNewerLeaders(const std::vector<TopicPartition>& names) {
+  parts_.on_newer_leaders();
+  for (const TopicPartition& name : names) {
+    Partition* const partition = hosted_.Find(name);
+    if (partition != nullptr && partition->leadership() != nullptr) roles_.Rest(partition);
+  }
+}
+
 void Replicas::OnImage(const cluster::ImageDelta& delta) {
   if (closed_) return;
   progress_.OnImage();
+  newer_leaders_.DropOutdated();
   const bool new_defaults =
       (delta.broker_configs || delta.features || !delta.brokers.empty()) && hosted_.UpdateOtherDefaults();
   if (!progress_.complete()) {

@@ -29,9 +29,11 @@
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/image_progress.h"
 #include "broker/replication/in_sync_changes.h"
+#include "broker/replication/leader_changes.h"
 #include "broker/replication/loss_detector.h"
 #include "broker/replication/loss_reporter.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/peer_watch.h"
 #include "broker/replication/quarantine/lost_history.h"
 #include "broker/replication/quarantine/replica_remover.h"
 #include "broker/replication/replica_opener.h"
@@ -57,6 +59,7 @@ class Replicas {
     protocol::PeerClient* fetches = nullptr;
     std::function<void(absl::Status)> on_fatal;  // a disk failed, and the broker cannot go on without it (B23)
     std::function<void(const cluster::DiskReport&)> on_disk_report = nullptr;
+    std::function<void()> on_newer_leaders = [] {};  // newer_leaders() has grown
   };
   explicit Replicas(Parts parts);
   ~Replicas();
@@ -67,7 +70,7 @@ class Replicas {
   // This broker is registered, anew. All that it led under an earlier registration ends (B3).
   void OnRegistered(const Registration& registration);
   // False: leaders go on with the frozen in-sync set, and others may have taken their places (B7).
-  void SetSessionHeld(bool held) { session_held_ = held; }
+  void SetSessionHeld(bool held);
   bool session_held() const { return session_held_; }
   // The image has changed; `delta` says where.
   void OnImage(const cluster::ImageDelta& delta);
@@ -98,6 +101,8 @@ class Replicas {
   const LogDirectories& directories() const { return directories_; }
   Scrubber& ScrubberOf(const LogDirectory* directory) const;
   const Fetchers& fetchers() const { return fetchers_; }
+  PeerWatch* peers() { return &peer_watch_; }
+  const cluster::NewerLeaders& newer_leaders() const { return newer_leaders_; }
   const DirectoryMoves& moves() const { return moves_; }
   const OfflineReplicas& offline() const { return offline_; }
   Quarantine::Contents quarantined() const { return directories_.quarantined(); }
@@ -116,6 +121,7 @@ class Replicas {
   // The replica neither leads, follows nor deletes records (K11).
   void Suspend(const TopicPartition& name, const TopicId& topic_id);
   void Drop(const TopicPartition& name);
+  void OnNewerLeaders(const std::vector<TopicPartition>& names);
   void OnJournalSynced(const ReplicaJournal::Key& key);
   // See DirectoryMoves::Parts.
   void OnSwitched(Partition* partition, bool failed);
@@ -136,6 +142,10 @@ class Replicas {
       {parts_.options, parts_.clock, parts_.image, &progress_, &directories_, &hosted_, &loss_reporter_}};
   OutdatedReplicas outdated_{{parts_.options->id, parts_.clock, parts_.loop, parts_.store, parts_.image, &progress_,
                               &directories_, &hosted_, &loss_reporter_}};
+  PeerWatch peer_watch_{{parts_.options, parts_.loop, parts_.image, parts_.fetches, [this] { offline_.ReportSoon(); }}};
+  cluster::NewerLeaders newer_leaders_{parts_.image};
+  LeaderChangePoller leader_changes_{{parts_.options->id, parts_.loop, parts_.image, parts_.fetches, &newer_leaders_,
+                                      std::bind_front(&Replicas::OnNewerLeaders, this)}};
   Surroundings surroundings_;
   InSyncChanges in_sync_changes_;
   LogDirectories directories_;

@@ -22,6 +22,9 @@
 namespace synod::broker::server {
 namespace {
 
+// A peer is probed only after it has been silent for a while, and needs time to answer.
+constexpr absl::Duration kShortestPeerTimeout = absl::Seconds(3);
+
 constexpr std::string_view kCompleted[] = {"advertised.listeners",
                                            "broker.id",
                                            "broker.id.generation.enable",
@@ -58,6 +61,8 @@ class Completion {
     ReconcileGroups();
     if (raw_.Find("synod.absent.replica.wait.ms") == nullptr)
       config_.options.absent_replica_wait = config_.session_timeout;
+    config_.options.peer_timeout = std::max(config_.session_timeout, kShortestPeerTimeout);
+    config_.options.removes_silent_followers = raw_.Find("replica.lag.time.max.ms") == nullptr;
     return CheckTogether();
   }
 

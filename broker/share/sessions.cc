@@ -99,7 +99,7 @@ void NameLeader(const handlers::DataParts& parts, const std::string& listener, c
   } hint;
   TopicPartition name{"", id.partition};
   if (parts.image->topic(id.topic, &name.topic) != nullptr)
-    handlers::HintLeader(*parts.image, listener, name, &hint, response);
+    handlers::HintLeader(parts, listener, name, &hint, response);
   const bool known = hint.current_leader && hint.current_leader->leader_id != parts.options->id.value();
   answer->current_leader = known ? *hint.current_leader : decltype(answer->current_leader){-1, -1};
 }

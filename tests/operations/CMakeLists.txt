@@ -1,6 +1,6 @@
 # Operators' procedures against real processes: membership changes, backups, restores and the runbooks.
 set(with_kafka_tools bootstrap catch_up recover)
-set(with_brokers backup_health bad_replica broker_recovery data_loss disks drain helm helm_tls membership_sessions monitoring outages outdated_disk pauses rebuild repair restore_rights runbooks topic_backup unattended_backup undelete)
+set(with_brokers backup_health bad_replica broker_recovery data_loss disks drain helm helm_tls membership_sessions monitoring network outages outdated_disk pauses rebuild repair restore_rights runbooks topic_backup unattended_backup undelete)
 set(monitoring_options INPUTS scripts/packaging/monitoring docs/groups.md docs/links.md docs/monitoring.md docs/runbooks.md
   docs/topic_backup.md docs/troubleshooting.md)
 set(pauses_options SHARE SYNOD_PAUSES=3)
@@ -17,6 +17,7 @@ set(backup_health_options INPUTS coordinator/server/console/openapi.yaml broker/
 set(archive_bucket_options PROGRAMS wall_clock)
 set(bad_replica_options PROGRAMS wall_clock SHARE SYNOD_ROLLING_RESTARTS=1 INPUTS broker/protocol/messages.txt)
 set(repair_options TIMEOUT 1200 SHARE SYNOD_REPAIR_ROUNDS=4 INPUTS broker/protocol/messages.txt)
+set(network_options PROGRAMS slow_sync INPUTS broker/protocol/messages.txt)
 set(outages_options TIMEOUT 2400 SHARE SYNOD_OUTAGES=3 INPUTS broker/protocol/messages.txt)
 set(outdated_disk_options SHARE SYNOD_OUTDATED_STEP=7)
 set(helm_options LABELS root helm INPUTS scripts/helm.sh scripts/packaging/helm scripts/packaging/monitoring)

@@ -70,6 +70,7 @@ def cases(topic_id):
         ("WriteTxnMarkers", markers, ["ClusterAction Cluster"], {"or": "Alter Cluster"}),
         ("TransactionSteps", {}, ["ClusterAction Cluster"]),
         ("ReadRange", {}, ["ClusterAction Cluster"]),
+        ("ListLeaderChanges", {}, ["ClusterAction Cluster"]),
         ("VerifyReplicas", {}, ["Alter Cluster"]),
         ("AcceptGaps", {}, ["Alter Cluster"]),
         ("DescribeProducers", {"topics": offsets}, ["Read Topic t"]),

@@ -93,6 +93,7 @@ constexpr AuthorizationRow kAuthorizationTable[] = {
     RuleOf<protocol::ListTransactionsRequest>(),
     ClusterRow<protocol::TransactionStepsRequest, AclOperation::kClusterAction>(),
     ClusterRow<protocol::ReadRangeRequest, AclOperation::kClusterAction>(),
+    ClusterRow<protocol::ListLeaderChangesRequest, AclOperation::kClusterAction>(),
 
     RuleOf<protocol::MetadataRequest>(),
     RuleOf<protocol::CreateTopicsRequest>(),

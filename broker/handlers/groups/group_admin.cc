@@ -24,7 +24,10 @@ constexpr int8_t kTransactionKey = 1;
 
 using Coordinator = protocol::FindCoordinatorResponse::Coordinators;
 
-Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, int8_t key_type, std::string key) {
+Coordinator Find(const cluster::ClusterImage& image, const cluster::NewerLeaders* newer, const RequestInfo& info,
+                 int8_t key_type, std::string key) {
+  const cluster::BrokerInfo* broker = newer == nullptr ? nullptr : newer->OwnerOfSlot(slots::SlotOf(key));
+  if (broker == nullptr) broker = slots::CoordinatorOf(image, key);
   const std::string& listener = info.listener;
   Coordinator found;
   found.node_id = -1;
@@ -36,7 +39,7 @@ Coordinator Find(const cluster::ClusterImage& image, const RequestInfo& info, in
   } else if (key_type == kTransactionKey && !OffersTransactions(image) && RefusesTransactionsAtLookup(info)) {
     found.error_code = Code(ErrorCode::kUnsupportedVersion);
     found.error_message = kNoTransactions;
-  } else if (const cluster::BrokerInfo* const broker = slots::CoordinatorOf(image, key); broker == nullptr) {
+  } else if (broker == nullptr) {
     found.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
     found.error_message = "the group has no coordinator yet; retry";
   } else if (const cluster::Endpoint* const endpoint = EndpointOf(*broker, listener); endpoint == nullptr) {
@@ -90,9 +93,9 @@ void GroupAdmin::FindCoordinator(const RequestInfo& info, const protocol::FindCo
   protocol::FindCoordinatorResponse response;
   if (info.version >= 4) {
     for (const std::string& key : request.coordinator_keys)
-      response.coordinators.push_back(Find(*image_, info, request.key_type, key));
+      response.coordinators.push_back(Find(*image_, newer_, info, request.key_type, key));
   } else {
-    Coordinator found = Find(*image_, info, request.key_type, request.key);
+    Coordinator found = Find(*image_, newer_, info, request.key_type, request.key);
     response.error_code = found.error_code;
     response.error_message = std::move(found.error_message);
     response.node_id = found.node_id;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/newer_leaders.h"
 #include "broker/group/group_coordinator.h"
 #include "broker/handlers/dispatch/handler.h"
 #include "broker/protocol/messages.h"
@@ -18,6 +19,9 @@ class GroupAdmin {
   GroupAdmin(const cluster::ClusterImage* image, group::GroupCoordinator* coordinator)
       : image_(image), coordinator_(coordinator) {}
 
+  // `newer` outlives this object.
+  void SetNewerLeaders(const cluster::NewerLeaders* newer) { newer_ = newer; }
+
   // Any broker tells who coordinates a group, with his address on the listener by which the client came.
   void FindCoordinator(const RequestInfo& info, const protocol::FindCoordinatorRequest& request,
                        Respond<protocol::FindCoordinatorResponse> respond);
@@ -32,6 +36,7 @@ class GroupAdmin {
  private:
   const cluster::ClusterImage* const image_;
   group::GroupCoordinator* const coordinator_;
+  const cluster::NewerLeaders* newer_ = nullptr;
 };
 
 }  // namespace synod::broker::handlers

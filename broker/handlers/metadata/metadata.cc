@@ -176,7 +176,7 @@ void Metadata::Reply(Question* question) {
 
 protocol::MetadataResponse Metadata::Answer(const Question& question) const {
   const int16_t version = question.info.version;
-  const MetadataView view(*parts_.image, question.info.listener, version);
+  const MetadataView view(*parts_.image, question.info.listener, version, newer_);
   protocol::MetadataResponse response = view.Cluster();
   if (question.invalid) {
     for (const auto& topic : *question.request.topics) {

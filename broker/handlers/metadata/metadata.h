@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "broker/cluster/newer_leaders.h"
 #include "broker/handlers/dispatch/entry_result.h"
 #include "broker/handlers/dispatch/handler.h"
 #include "broker/handlers/metadata/admin_parts.h"
@@ -26,6 +27,8 @@ class Metadata {
   // `brokers` are the leaders that have probably just crashed; it outlives this object. When it shrinks, its owner must
   // call ImageWaits::OnImage.
   void SetLostLeaders(const std::set<BrokerId>* brokers) { lost_leaders_ = brokers; }
+  // `newer` outlives this object. When it grows, its owner must call OnImage.
+  void SetNewerLeaders(const cluster::NewerLeaders* newer) { newer_ = newer; }
 
   void Handle(const RequestInfo& info, const protocol::MetadataRequest& request,
               Respond<protocol::MetadataResponse> respond);
@@ -49,6 +52,7 @@ class Metadata {
 
   const AdminParts parts_;
   const std::set<BrokerId>* lost_leaders_ = nullptr;
+  const cluster::NewerLeaders* newer_ = nullptr;
   std::shared_ptr<const Answered> last_;  // made from the present image, and only of topics that exist
   std::set<std::string> creating_;        // by this broker, now
   std::string last_refused_;

@@ -62,9 +62,8 @@ MetadataTopic MetadataView::Topic(const std::string& name, const cluster::TopicI
     return out;
   }
   // All of them, led or not: producers choose a partition by their number.
-  for (size_t i = 0; i < topic.partitions.size(); ++i) {
-    out.partitions.push_back(Describe(static_cast<int32_t>(i), topic.partitions[i]));
-  }
+  for (TopicPartition each{name, 0}; each.partition < std::ssize(topic.partitions); ++each.partition)
+    out.partitions.push_back(Describe(each, topic.partitions[each.partition]));
   return out;
 }
 
@@ -76,14 +75,21 @@ MetadataTopic MetadataView::Refusal(std::optional<std::string> name, ErrorCode e
   return out;
 }
 
-MetadataView::Partition MetadataView::Describe(int32_t index, const cluster::PartitionInfo& partition) const {
+MetadataView::Partition MetadataView::Describe(const TopicPartition& name,
+                                               const cluster::PartitionInfo& partition) const {
   const auto is_dead = [&](int32_t id) {
     return image_.broker(BrokerId(id)) == nullptr || Contains(partition.offline, BrokerId(id));
   };
   Partition out;
-  out.partition_index = index;
+  out.partition_index = name.partition;
   out.replica_nodes = Numbers(partition.replicas);
-  if (partition.state) {
+  const cluster::BrokerInfo* leader = nullptr;
+  if (const cluster::NewerLeaders::Leader* const newer = newer_ == nullptr ? nullptr : newer_->Of(name)) {
+    leader = image_.broker(newer->broker);
+    out.leader_epoch = newer->epoch.value();
+    out.isr_nodes = Numbers(newer->isr);
+  } else if (partition.state) {
+    leader = LiveLeader(image_, *partition.state);
     out.leader_epoch = partition.state->leader_epoch.value();
     out.isr_nodes = Numbers(partition.state->isr);
   }
@@ -94,7 +100,6 @@ MetadataView::Partition MetadataView::Describe(int32_t index, const cluster::Par
     const size_t dead = std::erase_if(out.replica_nodes, is_dead) + std::erase_if(out.isr_nodes, is_dead);
     if (dead != 0) error = ErrorCode::kReplicaNotAvailable;
   }
-  const cluster::BrokerInfo* const leader = partition.state ? LiveLeader(image_, *partition.state) : nullptr;
   out.leader_id = leader == nullptr ? -1 : leader->id.value();
   if (leader == nullptr) {
     error = ErrorCode::kLeaderNotAvailable;

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/cluster/cluster_image.h"
+#include "broker/cluster/newer_leaders.h"
 #include "broker/model/error_code.h"
 #include "broker/protocol/messages.h"
 
@@ -31,9 +32,10 @@ using MetadataTopic = protocol::MetadataResponse::Topics;
 
 class MetadataView {
  public:
-  // `version` is that of the Metadata request. Both must outlive the view.
-  MetadataView(const cluster::ClusterImage& image, std::string_view listener, int16_t version)
-      : image_(image), listener_(listener), version_(version) {}
+  // `version` is that of the Metadata request. The others must outlive the view; `newer` may be null.
+  MetadataView(const cluster::ClusterImage& image, std::string_view listener, int16_t version,
+               const cluster::NewerLeaders* newer = nullptr)
+      : image_(image), listener_(listener), version_(version), newer_(newer) {}
 
   // Brokers, cluster id and controller.
   protocol::MetadataResponse Cluster() const;
@@ -44,11 +46,12 @@ class MetadataView {
 
  private:
   using Partition = MetadataTopic::Partitions;
-  Partition Describe(int32_t index, const cluster::PartitionInfo& partition) const;
+  Partition Describe(const TopicPartition& name, const cluster::PartitionInfo& partition) const;
 
   const cluster::ClusterImage& image_;
   const std::string_view listener_;
   const int16_t version_;
+  const cluster::NewerLeaders* const newer_;
 };
 
 }  // namespace synod::broker::handlers

@@ -106,6 +106,7 @@ Fetch::Continued Fetch::Continue(const RequestInfo& info, const protocol::FetchR
 
 void Fetch::HandleFollower(const Reader& reader, const RequestInfo& info, const protocol::FetchRequest& request,
                            Respond<protocol::FetchResponse> respond) {
+  parts_.replicas->peers()->OnFetchFrom(reader.broker);
   const auto known = followers_.find(reader.broker);
   std::shared_ptr<FetchSession> session = known == followers_.end() ? nullptr : known->second.session;
   if (request.session_epoch <= 0) {

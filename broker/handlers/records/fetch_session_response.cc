@@ -187,7 +187,7 @@ void FetchSession::Hint(const Entry& entry, Answer* answer, protocol::FetchRespo
   if (!moved || for_follower() || info_.version < kFetchTakesHints) return;
   TopicPartition name{entry.topic, entry.wish.partition};
   if (entry.topic_id.empty() || parts_.image->topic(entry.topic_id, &name.topic) != nullptr)
-    HintLeader(*parts_.image, info_.listener, name, answer, response);
+    HintLeader(parts_, info_.listener, name, answer, response);
 }
 
 void FetchSession::Describe(const Entry& entry, Answer* answer) const {

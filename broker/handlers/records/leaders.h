@@ -37,16 +37,18 @@ inline Led FindLed(const DataParts& parts, const std::string& topic, int32_t par
 // Spares a client that came to the wrong broker the search for the right one. `entry` and `response` are those of
 // Produce or Fetch.
 template <typename Entry, typename Response>
-void HintLeader(const cluster::ClusterImage& image, std::string_view listener, const TopicPartition& partition,
-                Entry* entry, Response* response) {
-  const cluster::PartitionInfo* const info = image.partition(partition);
+void HintLeader(const DataParts& parts, std::string_view listener, const TopicPartition& partition, Entry* entry,
+                Response* response) {
+  const cluster::PartitionInfo* const info = parts.image->partition(partition);
   if (info == nullptr || !info->state.has_value()) return;
-  const cluster::BrokerInfo* const leader = LiveLeader(image, *info->state);
+  const cluster::NewerLeaders::Leader* const newer = parts.replicas->newer_leaders().Of(partition);
+  const cluster::BrokerInfo* const leader =
+      newer != nullptr ? parts.image->broker(newer->broker) : LiveLeader(*parts.image, *info->state);
   const cluster::Endpoint* const endpoint = leader == nullptr ? nullptr : EndpointOf(*leader, listener);
   if (endpoint == nullptr) return;
   entry->current_leader = typename decltype(entry->current_leader)::value_type();  // clang rejects emplace() here
   entry->current_leader->leader_id = leader->id.value();
-  entry->current_leader->leader_epoch = info->state->leader_epoch.value();
+  entry->current_leader->leader_epoch = (newer != nullptr ? newer->epoch : info->state->leader_epoch).value();
   auto& nodes = response->node_endpoints;
   const bool named = std::any_of(nodes.begin(), nodes.end(),
                                  [leader](const auto& node) { return node.node_id == leader->id.value(); });

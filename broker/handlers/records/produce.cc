@@ -259,7 +259,7 @@ void Produce::AppendAdmitted(const std::shared_ptr<Answer>& answer, replication:
 void Produce::RefuseAsNotLed(Answer* answer, const std::string& topic, ErrorCode error, Entry* entry) const {
   answer->Fail(entry, error);
   if (error == ErrorCode::kNotLeaderOrFollower && answer->info.version >= kProduceTakesHints)
-    HintLeader(*parts_.image, answer->info.listener, {topic, entry->index}, entry, &answer->response);
+    HintLeader(parts_, answer->info.listener, {topic, entry->index}, entry, &answer->response);
 }
 
 }  // namespace synod::broker::handlers

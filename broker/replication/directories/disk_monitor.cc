@@ -4,6 +4,14 @@
 #include <utility>
 
 namespace synod::broker::replication {
+namespace {
+
+// A sync is quick if it takes less than this part of the threshold.
+constexpr int kQuickPart = 5;
+// Syncs are far slower than usual if they are not quick, and take so many times as long.
+constexpr int kFarSlower = 4;
+
+}  // namespace
 
 void DiskMonitor::Run(Work work, Done done) { runner_->Run(std::move(work), Track(std::move(done))); }
 
@@ -12,8 +20,10 @@ void DiskMonitor::RunAll(std::vector<Work> works, Done done) {
 }
 
 DiskMonitor::Done DiskMonitor::Track(Done done) {
-  return scope_.Bind([this, entry = running_.insert(now_), done = std::move(done)](absl::Status status) mutable {
+  return scope_.Bind([this, entry = running_.insert(now_), began = clock_->Monotonic(),
+                      done = std::move(done)](absl::Status status) mutable {
     running_.erase(entry);
+    longest_[0] = std::max(longest_[0], clock_->Monotonic() - began);
     done(std::move(status));
   });
 }
@@ -22,12 +32,30 @@ absl::Duration DiskMonitor::interval() const {
   return std::clamp(threshold_ / 5, absl::Milliseconds(10), absl::Seconds(1));
 }
 
-void DiskMonitor::Tick() {
+// A pause of the process lengthens the syncs of one period only.
+bool DiskMonitor::EndPeriod(absl::Duration usual) {
+  const absl::Duration quick = threshold_ / kQuickPart;
+  // It is reported a period before it is judged, so that disks which slow down together know of each other.
+  const absl::Duration lately = std::min(longest_[0], longest_[1]);
+  const absl::Duration lasting = std::min(lately, longest_[2]);
+  if (lately > 2 * reported_ || lately < reported_ / 2)
+    reported_ = lately < quick / kFarSlower ? absl::ZeroDuration() : lately;
+  if (slower_than_usual_ && longest_[0] >= quick) quick_since_ = now_;
+  longest_ = {absl::ZeroDuration(), longest_[0], longest_[1]};
+  period_began_ = now_;
+  return lasting >= quick && lasting >= kFarSlower * usual;
+}
+
+void DiskMonitor::Tick(absl::Duration usual) {
   const absl::Duration waited = idle() ? absl::ZeroDuration() : now_ - *running_.begin();  // at least
   now_ += interval();
-  if (waited >= threshold_ / 5) quick_since_ = now_;
-  if (waited >= threshold_ && !std::exchange(slow_, true)) NextBackOff();
-  if (now_ - quick_since_ >= 2 * threshold_ * back_off_) slow_ = false;
+  const bool far_slower = now_ - period_began_ >= threshold_ && EndPeriod(usual);
+  if (waited >= threshold_ / kQuickPart || far_slower) quick_since_ = now_;
+  if ((waited >= threshold_ || far_slower) && !std::exchange(slow_, true)) {
+    slower_than_usual_ = waited < threshold_;
+    NextBackOff();
+  }
+  if (now_ - quick_since_ >= 2 * threshold_ * back_off_) slow_ = slower_than_usual_ = false;
 }
 
 int32_t DiskMonitor::NextBackOff() {

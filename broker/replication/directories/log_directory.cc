@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/disk_report.h"
 #include "broker/cluster/features.h"
 #include "broker/log/read_error.h"
 #include "broker/log/recovery.h"
@@ -59,7 +60,7 @@ LogDirectory::LogDirectory(Parts parts, log::Volume volume, size_t count)
     : parts_(std::move(parts)),
       volume_(std::move(volume)),
       alone_(count == 1),
-      monitor_(volume_.syncs, parts_.options->log_dir_slow),
+      monitor_(volume_.syncs, parts_.clock, parts_.options->log_dir_slow),
       log_files_(volume_.files, volume_.worker,
                  std::clamp<uint64_t>(volume_.files->MaxOpenFiles() / 8 / count, 1, log::LogFiles::kMaxOpen),
                  volume_.guard),
@@ -87,8 +88,13 @@ const char* LogDirectory::state() const {
 
 std::string LogDirectory::problem() const {
   if (!slow()) return std::string(failure_.message());
+  if (monitor_.slower_than_usual()) return "its syncs keep taking far longer than those of the other brokers";
   return absl::StrCat("a sync took more than ", absl::ToInt64Milliseconds(parts_.options->log_dir_slow),
                       " ms (synod.log.dir.slow.ms)");
+}
+
+int32_t LogDirectory::reported_sync_ms() const {
+  return static_cast<int32_t>(absl::ToInt64Milliseconds(std::min(monitor_.reported(), absl::Hours(1))));
 }
 
 absl::Status LogDirectory::Start() {
@@ -198,7 +204,9 @@ void LogDirectory::Fail(const absl::Status& why) {
 void LogDirectory::Tick() {
   if (stopped_) return;
   const bool was_slow = slow();
-  monitor_.Tick();
+  const int32_t reported = reported_sync_ms();
+  monitor_.Tick(cluster::UsualSyncTime(parts_.image->brokers(), broker()));
+  if (reported != reported_sync_ms()) parts_.on_speed_changed();
   if (slow() != was_slow) {
     if (was_slow) {
       SLOG_INFO("log directory {} is no longer slow", path());

@@ -99,6 +99,7 @@ class LogDirectory {
   const log::Volume& volume() const { return volume_; }
   bool is_open() const { return failure_.ok(); }
   bool slow() const { return is_open() && monitor_.slow(); }
+  int32_t reported_sync_ms() const;  // for DiskReport::sync_ms
   // Open, and a call on the loop is not expected to wait.
   bool responsive() const { return is_open() && (volume_.guard == nullptr || !volume_.guard->busy()); }
   bool cordoned() const;

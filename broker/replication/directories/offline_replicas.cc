@@ -45,12 +45,14 @@ cluster::DiskReport OfflineReplicas::Report() const {
   for (const auto& directory : *parts_.directories) {
     if (!directory->is_open() || directory->slow()) report.directories[directory->path()] = directory->state();
     if (directory->is_open() && directory->log_files()->space()->full()) report.directories[directory->path()] = "full";
+    report.sync_ms = std::max(report.sync_ms, directory->reported_sync_ms());
   }
   for (const auto& [name, id] : offline_) report.offline[id].insert(name.partition);
   parts_.hosted->ForEach([&report](const Partition* partition) {
     if (partition->directory()->slow()) report.slow[partition->topic_id()].insert(partition->name().partition);
   });
   report.gaps = gaps_;
+  report.unreachable = parts_.peers->Unreachable();
   return report;
 }
 

@@ -12,6 +12,7 @@
 #include "broker/replication/directories/log_directories.h"
 #include "broker/replication/hosted_replicas.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/peer_watch.h"
 
 namespace synod::broker::replication {
 
@@ -35,6 +36,7 @@ class OfflineReplicas {
     const cluster::ClusterImage* image = nullptr;
     const LogDirectories* directories = nullptr;
     const HostedReplicas* hosted = nullptr;
+    const PeerWatch* peers = nullptr;
     std::function<void(const cluster::DiskReport&)> on_report;
   };
   explicit OfflineReplicas(Parts parts) : parts_(std::move(parts)) {}

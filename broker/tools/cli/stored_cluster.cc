@@ -247,6 +247,7 @@ absl::StatusOr<StoredCluster> StoredClusterReader::ReadBrokers(const std::string
     if (!info.ok()) continue;
     cluster.health.conditions[id].directories = info->disks.directories;
     cluster.health.conditions[id].gaps = info->disks.gaps;
+    cluster.health.conditions[id].unreachable = info->disks.unreachable;
     cluster.health.conditions[id].expiry = info->expiry;
     cluster.brokers[broker::BrokerId(id)] = *std::move(info);
   }

@@ -168,6 +168,28 @@ void AddHealthWarning(const std::string& summary, const std::string& advice, Hea
   }
 }
 
+// B48. The cut explains the replicas that are out of sync, so its advice goes first.
+void AddCutLinks(const ClusterHealth& cluster, HealthVerdict* verdict) {
+  std::set<std::pair<int32_t, int32_t>> pairs;
+  for (const auto& [id, condition] : cluster.conditions) {
+    for (const broker::BrokerId other : condition.unreachable) {
+      if (cluster.conditions.contains(other.value()))
+        pairs.emplace(std::min(id, other.value()), std::max(id, other.value()));
+    }
+  }
+  if (pairs.empty()) return;
+  constexpr size_t kMaxPairsNamed = 3;
+  if (verdict->level == "ok") *verdict = {"warning", "All partitions have a leader.", ""};
+  size_t named = 0;
+  for (auto pair = pairs.begin(); pair != pairs.end() && named < kMaxPairsNamed; ++pair, ++named)
+    absl::StrAppend(&verdict->summary, " Brokers ", pair->first, " and ", pair->second, " cannot reach each other.");
+  if (pairs.size() > named) absl::StrAppend(&verdict->summary, " In all, ", pairs.size(), " pairs cannot.");
+  verdict->advice = absl::StrCat(
+      "Check the network between their inter-broker listeners. See "
+      "docs/troubleshooting.md#servers-cannot-reach-each-other.",
+      verdict->advice.empty() ? "" : " ", verdict->advice);
+}
+
 // It names one range, preferably one that an absent replica may have.
 void AddGapWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
   constexpr size_t kMaxTopicShown = 249;
@@ -196,6 +218,7 @@ void AddGapWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
                                    : absl::StrCat("Keep the disks of ", BrokerNames(unheard),
                                                   ": the records are repaired from there."),
                    verdict);
+  verdict->level = "critical";  // consumers stop there
 }
 
 void AddLossWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
@@ -375,6 +398,7 @@ HealthVerdict ClusterHealth::Assess() const {
   HealthVerdict verdict = AssessReplicas();
   AddRefusedWrites(*this, &verdict);
   AddLogDirFaults(*this, &verdict);
+  AddCutLinks(*this, &verdict);
   AddGapWarning(*this, &verdict);
   AddLinkState(*this, &verdict);
   AddUnfinishedRestores(*this, &verdict);

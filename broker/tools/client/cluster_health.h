@@ -35,6 +35,7 @@ struct BrokerCondition {
   std::map<std::string, std::string> directories = {};  // by path, those that are "slow", "full" or "offline"
   broker::cluster::ExpiryReport expiry = {};
   broker::cluster::DiskReport::Gaps gaps = {};
+  std::vector<broker::BrokerId> unreachable = {};  // the brokers that do not answer it
 };
 using BrokerConditions = std::map<int32_t, BrokerCondition>;
 

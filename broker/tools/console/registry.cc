@@ -95,6 +95,7 @@ kafka::BrokerConditions Registry::Conditions(const Metadata& metadata) const {
       if (AddressOf(endpoint) != metadata.brokers.at(id).address) continue;
       conditions[id].directories = stored->disks.directories;
       conditions[id].gaps = stored->disks.gaps;
+      conditions[id].unreachable = stored->disks.unreachable;
       conditions[id].expiry = stored->expiry;
       return;
     }

@@ -13,7 +13,8 @@ WITHOUT_TOPICS = {
     "ListConfigResources", "ListGroups", "ListTransactions", "SaslAuthenticate", "SaslHandshake", "ShareGroupDescribe", "SyncGroup",
     "UnregisterBroker"}
 # An ACL's resource need not exist, and brokers send steps only for partitions that a transaction has added.
-WITHOUT_LOOKUP = {"CreateAcls", "DeleteAcls", "DescribeAcls", "TransactionSteps", "ReadRange", "VerifyReplicas", "AcceptGaps"}
+WITHOUT_LOOKUP = {"CreateAcls", "DeleteAcls", "DescribeAcls", "TransactionSteps", "ReadRange", "VerifyReplicas", "AcceptGaps",
+                  "ListLeaderChanges"}
 
 
 def cases(broker):

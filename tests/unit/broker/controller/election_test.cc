@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/cluster/reachability.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -54,6 +55,52 @@ class ElectionTest : public ::testing::Test {
 };
 
 TEST_F(ElectionTest, NothingChangesNothing) { EXPECT_EQ(Next(), std::nullopt); }
+
+// B48, B50
+class CutElectionTest : public ElectionTest {
+ protected:
+  void Report(BrokerId reporter, std::vector<BrokerId> unreachable) {
+    brokers_[reporter].disks.unreachable = std::move(unreachable);
+  }
+  BrokerId Leader(int32_t min_insync_replicas = 2) {
+    rules_.isolated = cluster::IsolatedReplicas(partition_, brokers_, min_insync_replicas);
+    if (std::optional<PartitionState> next = Next()) state() = *std::move(next);
+    return state().leader;
+  }
+};
+
+TEST_F(CutElectionTest, ALeaderThatNobodyReachesIsReplacedAndNotPreferredUntilAllDo) {
+  Report(kM, {kN});
+  EXPECT_EQ(Leader(), kN);
+  Report(kK, {kN});
+  EXPECT_EQ(Leader(), kM);
+  EXPECT_THAT(state().isr, ElementsAre(kN, kM, kK));
+  rules_.preferred = true;
+  Report(kM, {});
+  EXPECT_EQ(Leader(), kM);
+  Report(kK, {});
+  EXPECT_EQ(Leader(), kN);
+}
+
+TEST_F(CutElectionTest, ItStaysIfTheFollowersCannotGoOnWithoutIt) {
+  Report(kM, {kN, kK});
+  Report(kK, {kN});
+  EXPECT_EQ(Leader(), kN);
+  Report(kM, {kN});
+  EXPECT_EQ(Leader(/*min_insync_replicas=*/3), kN);
+  brokers_[kK].disks.directories["/logs"] = "full";
+  EXPECT_EQ(Leader(), kN);
+}
+
+TEST_F(CutElectionTest, TheLeadersOwnReportDoesNotReplaceIt) {
+  Report(kN, {kM, kK});
+  EXPECT_EQ(Leader(), kN);
+}
+
+TEST_F(CutElectionTest, IfAllReplicasAreNeededTheOneThatReachesAllLeads) {
+  Report(kM, {kN});
+  EXPECT_EQ(Leader(/*min_insync_replicas=*/3), kK);
+}
 
 TEST_F(ElectionTest, B3DeadFollowerLeavesTheInSyncSet) {
   brokers_.erase(kM);

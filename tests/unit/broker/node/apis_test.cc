@@ -117,8 +117,8 @@ TEST_F(ApisTest, ProducerIdsAreOfferedToEverybody) {
 
 TEST_F(ApisTest, TheBrokersOwnApiIsNotAnnounced) {
   EXPECT_FALSE(Announces(protocol::ApiKey::kTransactionSteps, 0));
-  for (const auto own :
-       {protocol::ApiKey::kReadRange, protocol::ApiKey::kVerifyReplicas, protocol::ApiKey::kAcceptGaps})
+  for (const auto own : {protocol::ApiKey::kReadRange, protocol::ApiKey::kVerifyReplicas, protocol::ApiKey::kAcceptGaps,
+                         protocol::ApiKey::kListLeaderChanges})
     EXPECT_FALSE(Announces(own, 0));
 }
 

@@ -33,7 +33,8 @@ class LeadershipTest : public testing::Test {
                        .synced_offset = end,
                        .high_watermark = high_watermark,
                        .now = At(0),
-                       .lag_time_max = absl::Seconds(30)},
+                       .lag_time_max = absl::Seconds(30),
+                       .silence_max = absl::Seconds(6)},
                       assignment_);
   }
   static absl::Duration At(int64_t seconds) { return absl::Seconds(1000 + seconds); }

@@ -1,0 +1,24 @@
+// What the brokers' reports of unreachable peers mean for one partition (B48, B50). Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "broker/cluster/cluster_image.h"
+#include "broker/model/ids.h"
+
+namespace synod::broker::cluster {
+
+// Whether this replica and another one are registered, and either reports that it cannot reach the other.
+bool HasCutLink(const PartitionInfo& partition, const std::map<BrokerId, BrokerInfo>& brokers, BrokerId id);
+
+// Whether that holds for any two replicas. If not, none is isolated.
+bool HasCutLink(const PartitionInfo& partition, const std::map<BrokerId, BrokerInfo>& brokers);
+
+// The replicas that could not commit records as the leader, because too few others reach them and can write. Two are
+// needed in any case, so that no leadership moves to a replica that would be alone.
+std::vector<BrokerId> IsolatedReplicas(const PartitionInfo& partition, const std::map<BrokerId, BrokerInfo>& brokers,
+                                       int32_t min_insync_replicas);
+
+}  // namespace synod::broker::cluster
