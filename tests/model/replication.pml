@@ -9,6 +9,9 @@
  *   which brokers are present.
  * - The leader learns a follower's position at once, except that it keeps the last one of a follower that must
  *   truncate to repair.
+ * - Nothing depends on time or on the network. The leader may remove any follower at any step, which covers a silent one
+ *   (B49). The controller may elect any unchanged member, which covers the handover from an isolated leader (B50). A
+ *   leader that stops because it has heard of its successor (B51) is one that takes no steps.
  * - Only the leader stores a high watermark. In an election at most one replica, the informed one, knows what is
  *   committed; the others know only their start offsets.
  * - Replicas are interchangeable, so the current or last leader is kept in slot 0, and the other two are sorted.
@@ -27,6 +30,7 @@
   X(old_branch)             /* an old disk may bring back records that were truncated since */ \
   X(corruption)             /* a record becomes unreadable */ \
   X(lost_segment)           /* a broker restarts without its first segment */ \
+  X(isolation)              /* a leader that is alone in the ISR resigns because nobody reaches it (B50) */ \
   X(full_disk)              /* a replica drops expired records for itself */ \
   X(restore)                /* the ensemble is restored from a backup, once */ \
   X(restore_with_absent)    /* a replica that is neither in sync nor eligible may miss the recovery */ \
@@ -288,7 +292,7 @@ inline store_change() {
 /* The heirs are all other members or, if there is none, eligible replicas that have fetched. */
 inline resign(heirs) {
   d_step {
-    next_isr == 0 && unreadable[LEADER] != 0 &&
+    next_isr == 0 && (unreadable[LEADER] != 0 || (isolation && sole_member)) &&
     (sole_member -> (!has(heirs, 1) || may_inherit(1)) && (!has(heirs, 2) || may_inherit(2)) : isr == (heirs | only(LEADER))) ->
     isr = heirs;
     alone_offset = (sole_member -> known_committed : 0);

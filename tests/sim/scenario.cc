@@ -131,6 +131,12 @@ Scenario DrawScenario(int voters, Random* random) {
   // The more is under way at once on one register, the longer it takes to judge its history: without bound.
   for (ClientOptions& client : scenario.clients) client.keys = std::max(4, under_way / 5);
   if (upgrade_at == absl::ZeroDuration() && random->OneIn(3)) AllowRosterChanges(&scenario, random);
+  // The leadership then also moves by itself, many times in a run (L18).
+  const bool priorities = random->OneIn(3);
+  for (ServerOptions& server : scenario.servers) {
+    server.node.placement = {.priority = priorities ? static_cast<uint32_t>(random->Below(3)) : 0,
+                             .patience = absl::Milliseconds(300)};
+  }
   return scenario;
 }
 

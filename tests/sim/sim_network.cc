@@ -12,6 +12,7 @@ bool KeepsOrder(const interfaces::PeerMessage& message) {
          std::holds_alternative<interfaces::ForwardCredit>(message) ||
          std::holds_alternative<interfaces::ServiceMessage>(message) ||
          std::holds_alternative<interfaces::RosterNotice>(message) ||
+         std::holds_alternative<interfaces::Fitness>(message) ||
          std::holds_alternative<interfaces::HistoryReport>(message);
 }
 

@@ -44,7 +44,18 @@ class SimNetwork {
   void Block(ServerId from, ServerId to);
   void Heal(ServerId from, ServerId to);
   void HealAll();
-  bool Blocked(ServerId from, ServerId to) const { return blocked_.contains({from, to}); }
+  // As Block, but only Mend ends it.
+  void Sever(ServerId from, ServerId to) {
+    severed_.insert({from, to});
+    Block(from, to);
+  }
+  void Mend() {
+    severed_.clear();
+    HealAll();
+  }
+  bool Blocked(ServerId from, ServerId to) const {
+    return blocked_.contains({from, to}) || severed_.contains({from, to});
+  }
   // The connection between the two is reset now, at both ends.
   void Reset(ServerId a, ServerId b);
   uint64_t messages_dropped() const { return dropped_; }
@@ -84,6 +95,7 @@ class SimNetwork {
   std::map<ServerId, SimTransport*> servers_;
   std::map<Pair, Link> links_;
   std::set<Pair> blocked_;
+  std::set<Pair> severed_;
   uint64_t dropped_ = 0;
 };
 

@@ -31,6 +31,7 @@ constexpr uint64_t kCostlyChecksEvery = 200;                  // events
 constexpr absl::Duration kLivenessPhase = absl::Seconds(20);  // a client may just have left for half of it
 constexpr uint64_t kOldCopyEvery = 4;                         // seeds
 constexpr uint64_t kAgingEvery = 8;                           // seeds; other ones
+constexpr uint64_t kLastingCutEvery = 4;                      // seeds; other ones again
 constexpr uint64_t kCountLimitsEvery = 7;                     // seeds
 constexpr size_t kPendingMax = 100'000;                       // messages under way and timers
 
@@ -99,6 +100,8 @@ class Ensemble {
     limits_.End();
     count_limits_.Stop();
     ObserveSurvivors();
+    if (options_.seed % kLastingCutEvery == 3 && scenario_.voters >= 3 && !cast_.changes_roster && !faults_.departed())
+      FinishUnderCut();
     for (const auto& client : cast_.clients) client->Finish();
     const absl::Duration end = world_.now();
     // A slow worker needs most of the phase to read a snapshot in hundreds of tiny chunks, and it may be sent twice.
@@ -223,6 +226,32 @@ class Ensemble {
   }
 
   // ---- the end ----
+
+  // The leader and one follower stay cut, in one direction or both, until every client has all its answers.
+  void FinishUnderCut() {
+    const auto whole = [this] {
+      return cast_.Leader() != nullptr && std::ranges::all_of(cast_.servers, [this](const auto& server) {
+               return server->up() && Ready(*server) && cast_.Complete(server->node()->Status()) &&
+                      server->node()->Status().core.damaged.empty();
+             });
+    };
+    StepUntil(world_.now() + kLivenessPhase / 4, whole);
+    if (!failure_.empty() || !whole()) return;  // the check after the cut would blame it for that
+    const ServerId leader = cast_.Leader()->id(), follower(leader.value() % scenario_.voters + 1);
+    const uint64_t directions = random_.Between(1, 3);
+    Say(absl::StrCat("a lasting cut between the servers ", leader.value(), " and ", follower.value()));
+    if ((directions & 1) != 0) network_.Sever(leader, follower);
+    if ((directions & 2) != 0) network_.Sever(follower, leader);
+    StepUntil(world_.now() + absl::Seconds(2), nullptr);
+    for (const auto& client : cast_.clients) client->Finish();
+    const auto answered = [this] {
+      return std::ranges::all_of(cast_.clients, [](const auto& client) { return client->Finished(); });
+    };
+    StepUntil(world_.now() + kLivenessPhase, answered);
+    if (!answered()) Fail("no progress under a lasting cut; " + WhyNotQuiet());
+    ++counts_["lasting cuts"];
+    network_.Mend();
+  }
 
   void ObserveSurvivors() {
     model_.intact.clear();
@@ -393,11 +422,14 @@ RunResult RunEnsemble(const RunOptions& options) {
   RunResult result = Ensemble(options).Run();
   const bool old_copy = options.seed % kOldCopyEvery == 0;
   if (!result.failure.empty() || options.crash_point || (!old_copy && options.seed % kAgingEvery != 1)) return result;
-  const RunResult further = old_copy ? RunOldCopy(options) : RunAging(options);
-  result.failure = further.failure;
-  result.trace ^= further.trace;
-  for (const auto& [name, count] : further.counts) result.counts[name] += count;
+  AddRun(old_copy ? RunOldCopy(options) : RunAging(options), &result);
   return result;
+}
+
+void AddRun(const RunResult& further, RunResult* result) {
+  result->failure = further.failure;
+  result->trace ^= further.trace;
+  for (const auto& [name, count] : further.counts) result->counts[name] += count;
 }
 
 std::string ToString(const RunCounts& counts) {

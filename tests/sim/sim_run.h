@@ -66,4 +66,7 @@ struct RunResult {
 // Deterministic: the same options give the same result and trace. Every fourth seed ends with RunOldCopy.
 RunResult RunEnsemble(const RunOptions& options);
 
+// For a seed that has a second run, after the first has passed.
+void AddRun(const RunResult& further, RunResult* result);
+
 }  // namespace synod::sim

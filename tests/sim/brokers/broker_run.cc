@@ -12,6 +12,7 @@
 #include "broker/cluster/features.h"
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/cluster_outage.h"
+#include "tests/sim/brokers/cut_run.h"
 #include "tests/sim/brokers/damage_rounds.h"
 #include "tests/sim/brokers/faults.h"
 #include "tests/sim/brokers/group_member.h"
@@ -457,7 +458,11 @@ class Cluster {
 }  // namespace
 
 RunResult RunBrokers(const RunOptions& options) {
-  return options.seed % kLossSeedStride == 0 ? RunWithLosses(options) : Cluster(options, /*hide_restores=*/false).Run();
+  RunResult result =
+      options.seed % kLossSeedStride == 0 ? RunWithLosses(options) : Cluster(options, /*hide_restores=*/false).Run();
+  if (result.failure.empty() && options.seed % kCutSeedStride == kCutSeedRemainder)
+    AddRun(RunWithCuts(options), &result);
+  return result;
 }
 
 RunResult RunLinkedClusters(const RunOptions& options) {

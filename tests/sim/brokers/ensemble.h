@@ -47,6 +47,8 @@ class EnsembleSession {
   virtual void SetPaused(bool paused) = 0;
   // One of the faults that this ensemble has for a session.
   virtual void Disturb(Random* random) = 0;
+  // It reaches no coordinator until Heal.
+  virtual void Cut() = 0;
   virtual void Heal() = 0;
 };
 

@@ -50,6 +50,7 @@ class MemoryBelow::Session final : public EnsembleSession {
         return Heal();
     }
   }
+  void Cut() override { client_->Cut(); }
   void Heal() override {
     client_->lose_one_in = client_->refuse_one_in = client_->repeat_one_in = 0;
     client_->HoldImage(false);

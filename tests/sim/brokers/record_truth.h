@@ -1,6 +1,7 @@
 // What producers sent and were told, and what consumers read: the record against which logs are judged.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -38,6 +39,13 @@ class RecordTruth {
   void OnReplicated(const TopicPartition& partition, int64_t end);
   // Behind the last record that was acknowledged with acks=all.
   int64_t acknowledged_end(const TopicPartition& partition) const;
+
+  // Whether a producer with acks=1 writes to it.
+  bool HasWritesWithoutReplicas(const TopicPartition& partition) const {
+    return std::ranges::any_of(streams_, [&](const Stream& each) {
+      return each.partition == partition && each.promise == Promise::kMayBeLost;
+    });
+  }
 
   // A consumer was given this record.
   void OnRead(const TopicPartition& partition, int64_t offset, std::string_view value);

@@ -37,6 +37,8 @@ broker::BrokerOptions RandomBrokerOptions(Random* random) {
   options.fetch_session_partitions = static_cast<int32_t>(random->Between(2, 20));
   options.fetch_session_eviction_age = absl::Milliseconds(random->Between(200, 1500));
   options.scrub_interval = absl::Seconds(random->Below(3) * 5);
+  options.peer_timeout = absl::Milliseconds(random->Between(1500, 3000));
+  options.removes_silent_followers = random->OneIn(2);
   return options;
 }
 

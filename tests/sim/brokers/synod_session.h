@@ -31,6 +31,7 @@ class SynodSession final : public EnsembleSession, public broker::cluster::Store
   void OnChange(std::function<void(SessionChange)> changed) override { changed_ = std::move(changed); }
   void SetPaused(bool) override {}  // its loop stands still, that is all
   void Disturb(Random* random) override;
+  void Cut() override { SetCut(true); }
   void Heal() override { SetCut(false); }
   // This server crashed: the connections to it break.
   void Broken(const std::weak_ptr<void>& server);

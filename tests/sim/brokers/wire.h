@@ -76,9 +76,18 @@ class BrokerNetwork {
   void Reset(NodeNumber node);
 
   // Nothing gets through between the two.
-  void Block(NodeNumber a, NodeNumber b) { blocked_.insert(std::minmax(a, b)); }
+  void Block(NodeNumber a, NodeNumber b) {
+    BlockCalls(a, b);
+    BlockCalls(b, a);
+  }
+  // The same only for the connections that `caller` begins, as by a firewall.
+  void BlockCalls(NodeNumber caller, NodeNumber callee) {
+    blocked_.insert({caller, callee});
+    ever_blocked_.insert(callee);
+  }
   void HealAll() { blocked_.clear(); }
-  bool Blocked(NodeNumber a, NodeNumber b) const { return blocked_.contains(std::minmax(a, b)); }
+  bool Blocked(NodeNumber caller, NodeNumber callee) const { return blocked_.contains({caller, callee}); }
+  bool WasEverBlocked(NodeNumber callee) const { return ever_blocked_.contains(callee); }
   uint64_t resets() const { return resets_; }
 
  private:
@@ -92,6 +101,7 @@ class BrokerNetwork {
   std::map<NodeNumber, Accept> listeners_;
   std::vector<std::weak_ptr<Wire>> wires_;
   std::set<std::pair<NodeNumber, NodeNumber>> blocked_;
+  std::set<NodeNumber> ever_blocked_;
   uint64_t resets_ = 0;
 };
 
