@@ -26,7 +26,7 @@ while (($# > 0)); do
   esac
 done
 scripts/build.sh release synod-chaos >&2
-[[ $build == release ]] || scripts/build.sh "$build" synod-coordinator synod-broker synod wall_clock peer_routes >&2
+[[ $build == release ]] || scripts/build.sh "$build" synod-coordinator synod-broker synod wall_clock peer_routes slow_sync >&2
 export SYNOD_BIN_DIR=$root/build/$build/bin
 export ASAN_OPTIONS=detect_stack_use_after_return=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
 # It mounts a disk that it can fill.

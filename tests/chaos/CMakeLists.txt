@@ -13,9 +13,9 @@ synod_test_library(chaos_campaign SOURCES ${campaign} workload.cc change_workloa
   DEPS test_support real_cluster coordinator_recipes coordinator_client coordinator_process broker_tools_cli broker_cluster)
 synod_test(campaign_test SOURCES campaign/judges_test.cc campaign/faults_test.cc DEPS chaos_campaign LABELS always)
 synod_test_program(synod-chaos SOURCES campaign/main.cc DEPS chaos_campaign)
-add_dependencies(synod-chaos synod-coordinator synod-broker synod)
+add_dependencies(synod-chaos synod-coordinator synod-broker synod slow_sync)
 synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own_mounts.sh $<TARGET_FILE:synod-chaos> --minutes 0.5
-  --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes)
+  --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes slow_sync)
 
 synod_test(tour_test SOURCES tour_test.cc LABELS always SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)

@@ -21,6 +21,7 @@
 #include "coordinator/client/ensemble_client.h"
 #include "coordinator/client/tls_relay.h"
 #include "tests/support/places.h"
+#include "tests/support/sync_delay.h"
 
 namespace synod::testing {
 namespace {
@@ -125,6 +126,7 @@ RealCluster::RealCluster(std::string directory, int base_port, const RealCluster
                                                      log_file(id), Variables(id, options));
     WriteConfig(id, options);
     if (options.own_wall_clocks) SetWallClock(id, absl::ZeroDuration());
+    if (options.slow_syncs) DelaySyncs(id, 0);
   }
 }
 
@@ -133,6 +135,10 @@ std::vector<std::string> RealCluster::Variables(int id, const RealClusterOptions
   if (options.own_wall_clocks) {
     libraries.push_back(BinaryDirectory() + "/../lib/libwall_clock.so");
     variables.push_back(absl::StrCat("SYNOD_WALL_CLOCK=", servers_.at(id).directory, "/wall_clock"));
+  }
+  if (options.slow_syncs) {
+    libraries.push_back(SyncDelayLibrary());
+    variables.push_back(SyncDelayVariable(servers_.at(id).directory));
   }
   if (options.route) {
     libraries.push_back(BinaryDirectory() + "/../lib/libpeer_routes.so");
@@ -259,6 +265,8 @@ void RealCluster::SetWallClock(int id, absl::Duration off) {
   SYNOD_CHECK(file >= 0 && pwrite(file, &nanoseconds, sizeof nanoseconds, 0) == sizeof nanoseconds) << id;
   close(file);
 }
+
+void RealCluster::DelaySyncs(int id, uint8_t milliseconds) { SetSyncDelay(servers_.at(id).directory, milliseconds); }
 
 void RealCluster::WipeData(int id) {
   SYNOD_CHECK(!Running(id));

@@ -34,6 +34,8 @@ struct RealClusterOptions {
   std::string directory;
   // Whether SetWallClock can be used.
   bool own_wall_clocks = false;
+  // Whether DelaySyncs can be used.
+  bool slow_syncs = false;
   // Also configures a server that is no member and is not started: spare_id().
   bool spare_server = false;
   // Mutual TLS on every port, enforce.auth and the audit log. The users are `admin`, `broker` and `app`.
@@ -117,6 +119,8 @@ class RealCluster {
   pid_t pid(int id) const { return servers_.at(id).process->pid(); }
   // From now on its wall clock is off by so much, whether it runs or not. REQUIRES: own_wall_clocks.
   void SetWallClock(int id, absl::Duration off);
+  // REQUIRES: slow_syncs.
+  void DelaySyncs(int id, uint8_t milliseconds);
   // Empties the data directory. REQUIRES: it does not run.
   void WipeData(int id);
 

@@ -18,6 +18,7 @@
 #include "tests/chaos/campaign/security.h"
 #include "tests/support/eventually.h"
 #include "tests/support/places.h"
+#include "tests/support/sync_delay.h"
 
 namespace synod::testing {
 namespace {
@@ -30,6 +31,10 @@ constexpr char kFillBrokerDisk[] = "broker-fill-disk";
 // Brokers in the network, where the servers are 1 to 6; what one of them hears of the others comes from kPeers.
 constexpr int kPeers = 10;
 int NodeOf(size_t broker) { return static_cast<int>(broker) + 7; }
+
+int PeerPortOf(const RealCluster& cluster, size_t broker) {
+  return cluster.spare_port(static_cast<int>(broker) + 1 + kBrokers);
+}
 
 // How often the broker has said that it serves: once in each life.
 int64_t TimesServing(const std::string& log) { return CountLines(log, " serves on "); }
@@ -62,6 +67,7 @@ const std::vector<BrokerCluster::Kind>& BrokerCluster::All() {
       {"broker-wipe-disk", &BrokerCluster::Wipe, true},  {"broker-flip-bits", &BrokerCluster::FlipBits, true},
       {kFillBrokerDisk, &BrokerCluster::FillDisk, true}, {"broker-old-disk", &BrokerCluster::RestoreOldDisk, true},
       {"broker-move", &BrokerCluster::MoveBetweenDisks}, {"broker-reassign", &BrokerCluster::Reassign},
+      {"broker-cut-links", &BrokerCluster::CutLinks},    {"broker-slow-disk", &BrokerCluster::SlowDisk},
   };
   return *kKinds;
 }
@@ -81,6 +87,7 @@ BrokerCluster::BrokerCluster(const RealCluster& cluster, Network* network, std::
       random_(seed),
       bad_(random_.Below(kBrokers)),
       with_two_disks_((bad_ + 1) % kBrokers),
+      sets_lag_time_(random_.OneIn(2)),
       deck_(kinds),
       truth_(ReaderOf(cluster)) {
   auto disk = SmallDisk::Mount(data_of(bad_), disk_bytes);
@@ -89,6 +96,8 @@ BrokerCluster::BrokerCluster(const RealCluster& cluster, Network* network, std::
   } else {
     deck_.Remove(kFillBrokerDisk);
   }
+  for (size_t broker = 0; broker < kBrokers; ++broker)
+    told_ports_.push_back(network_->Route(kPeers, NodeOf(broker), PeerPortOf(cluster, broker)));
   for (size_t broker = 0; broker < kBrokers; ++broker) Start(cluster, broker);
 }
 
@@ -100,10 +109,10 @@ void BrokerCluster::Start(const RealCluster& cluster, size_t broker) {
     coordinators.push_back(absl::StrCat("127.0.0.1:", port));
   }
   ports_.push_back(cluster.spare_port(id));
-  const int peer_port = cluster.spare_port(id + kBrokers);
-  const int told = network_->Route(kPeers, NodeOf(broker), peer_port);
-  const std::string own = absl::StrCat(directory_, "/broker-", id);
+  const int peer_port = PeerPortOf(cluster, broker), told = told_ports_[broker];
+  const std::string own = home_of(broker);
   fs::create_directories(data_of(broker));
+  SetSyncDelay(own, 0);
   std::ofstream config(own + "/server.properties");
   config << "broker.id=" << id << "\nzookeeper.connect=" << absl::StrJoin(coordinators, ",")
          << "\nlisteners=CLIENTS://127.0.0.1:" << ports_.back() << ",PEERS://127.0.0.1:" << peer_port
@@ -112,20 +121,32 @@ void BrokerCluster::Start(const RealCluster& cluster, size_t broker) {
          << "\nlog.dirs=" << data_of(broker)
          << (broker == with_two_disks_ ? "," + second_disk() : "")
          // Both shorter than some faults: others take over, and it comes back to a cluster that went on.
-         << "\nzookeeper.session.timeout.ms=2000\nreplica.lag.time.max.ms=2000"
+         << "\nzookeeper.session.timeout.ms=2000"
+         << (sets_lag_time_ ? "\nreplica.lag.time.max.ms=2000" : "")
          // Soon after it came back it leads again, and others read what its disk has.
          << "\nleader.imbalance.check.interval.seconds=2\nsynod.admin.enable=false\n"
          << (cluster.secure() ? SecureBrokerProperties(cluster)
                               : "listener.security.protocol.map=CLIENTS:PLAINTEXT,PEERS:PLAINTEXT\n");
   SYNOD_CHECK(config.flush().good()) << own;
   brokers_.push_back(std::make_unique<ServerProcess>(absl::StrCat("broker ", id), BinaryDirectory() + "/synod-broker",
-                                                     own + "/server.properties", own + "/log"));
+                                                     own + "/server.properties", own + "/log", Variables(broker)));
   SYNOD_CHECK(brokers_.back()->Start().ok());
 }
 
-std::string BrokerCluster::data_of(size_t broker) const {
-  return absl::StrCat(directory_, "/broker-", broker + 1, "/data");
+std::vector<std::string> BrokerCluster::Variables(size_t broker) {
+  std::string routes = "SYNOD_PEER_ROUTES=";
+  for (size_t other = 0; other < kBrokers; ++other) {
+    if (other == broker) continue;
+    absl::StrAppend(&routes, told_ports_[other], ":",
+                    network_->Route(NodeOf(broker), NodeOf(other), told_ports_[other]), ",");
+  }
+  return {routes, SyncDelayVariable(home_of(broker)),
+          absl::StrCat("LD_PRELOAD=", BinaryDirectory(), "/../lib/libpeer_routes.so:", SyncDelayLibrary())};
 }
+
+std::string BrokerCluster::home_of(size_t broker) const { return absl::StrCat(directory_, "/broker-", broker + 1); }
+
+std::string BrokerCluster::data_of(size_t broker) const { return home_of(broker) + "/data"; }
 
 std::string BrokerCluster::bootstrap() const {
   return absl::StrJoin(ports_, ",", [](std::string* out, int port) { absl::StrAppend(out, "127.0.0.1:", port); });
@@ -178,6 +199,7 @@ absl::Status BrokerCluster::Mend() {
       trouble_.Update(absl::InternalError(absl::StrCat("broker ", i + 1, " ended by itself with ",
                                                        brokers_[i]->HowItEnded(), "; see ", brokers_[i]->log())));
     }
+    SetSyncDelay(home_of(i), 0);
     brokers_[i]->Signal(SIGCONT);
     if (brokers_[i]->Running()) continue;
     // Until it serves: one that is asked to leave while it still starts ends with an error, as it may.
@@ -268,6 +290,19 @@ std::string BrokerCluster::Part(size_t broker) {
     network_->Block(NodeOf(i), kPeers);
   }
   return all ? " and all others fetch from nobody" : " is fetched from by nobody";
+}
+std::string BrokerCluster::CutLinks(size_t broker) {
+  const size_t others = random_.Between(1, kBrokers - 1);
+  for (size_t step = 1; step <= others; ++step) {
+    network_->Block(NodeOf(broker), NodeOf((broker + step) % kBrokers));
+    network_->Block(NodeOf((broker + step) % kBrokers), NodeOf(broker));
+  }
+  absl::SleepFor(absl::Seconds(4));  // until they report each other (B48)
+  return others == 1 ? " and the next one do not reach each other" : " reaches no other broker";
+}
+std::string BrokerCluster::SlowDisk(size_t broker) {
+  SetSyncDelay(home_of(broker), 250);
+  return " takes 250 ms for a sync";
 }
 std::string BrokerCluster::Wipe(size_t broker) {
   End(broker, SIGKILL);

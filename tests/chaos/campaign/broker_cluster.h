@@ -3,6 +3,7 @@
 // Kinds whose names do not say what they do:
 // - broker-cut-off: a broker cannot reach the ensemble.
 // - broker-part: followers cannot fetch from one broker, or from any.
+// - broker-cut-links: nothing passes between a broker and one other, or both, until the brokers have worked around it.
 // - broker-wipe-disk, broker-fill-disk, broker-flip-bits: on one broker per run, while the others have all its records.
 // - broker-old-disk: the same broker returns with a copy of its disk that is up to two seconds old.
 // - broker-move, broker-reassign: replicas move between two directories, or are removed and added again. Half of the
@@ -60,6 +61,9 @@ class BrokerCluster {
   struct Kind;
   static const std::vector<Kind>& All();
   void Start(const RealCluster& cluster, size_t broker);
+  // Its connections to each other broker get a way of their own, and its syncs can be delayed.
+  std::vector<std::string> Variables(size_t broker);
+  std::string home_of(size_t broker) const;
   std::string data_of(size_t broker) const;
   std::string second_disk() const { return directory_ + "/second-disk"; }
   // Empty: every partition has all of its replicas in sync, in truth and not only in some broker's eyes.
@@ -73,6 +77,8 @@ class BrokerCluster {
   std::string Restart(size_t broker);
   std::string CutOff(size_t broker);
   std::string Part(size_t broker);
+  std::string CutLinks(size_t broker);
+  std::string SlowDisk(size_t broker);
   std::string Wipe(size_t broker);
   std::string FlipBits(size_t broker);
   std::string FillDisk(size_t broker);
@@ -90,12 +96,14 @@ class BrokerCluster {
   Random random_;
   const size_t bad_;  // the one broker whose disk fails in a run
   const size_t with_two_disks_;
+  const bool sets_lag_time_;         // if not, silent followers leave the ISR by B49
   std::unique_ptr<SmallDisk> disk_;  // its data lies on it; null: on an ordinary one, which is never full
   FaultDeck deck_;
   std::unique_ptr<client::BlockingClient> truth_;
   std::vector<std::unique_ptr<ServerProcess>> brokers_;
   std::vector<int> ports_;
-  std::set<size_t> ended_;  // by us
+  std::vector<int> told_ports_;  // at which the brokers look for each other
+  std::set<size_t> ended_;       // by us
   std::optional<ToolRun> command_;
   std::vector<std::string> last_command_;
   size_t moves_ = 0;

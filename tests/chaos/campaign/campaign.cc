@@ -80,6 +80,7 @@ class Campaign {
     if (!options_.secure) cluster.config.emplace_back("adminUsers=ip:127.0.0.1");
     cluster.route = [this](int from, int to, int port) { return network_.Route(from, to, port); };
     cluster.own_wall_clocks = true;
+    cluster.slow_syncs = true;
     cluster.spare_server = true;
     bad_disk_.server = static_cast<int>(random_.Between(1, static_cast<uint64_t>(options_.servers)));
     auto disk = SmallDisk::Mount(absl::StrCat(cluster.directory, "/server-", bad_disk_.server, "/data"), disk_bytes());

@@ -56,6 +56,7 @@ const std::vector<Nemesis::Kind>& Nemesis::All() {
       {"bridge", &Nemesis::Bridge, true},
       {"ring", &Nemesis::Ring, true, 5},
       {"slow-network", &Nemesis::Slow, true},
+      {"slow-disk", &Nemesis::SlowDisk, true},
       {"rolling-restart", &Nemesis::RollingRestart},
       {"wipe-disk", &Nemesis::Wipe},
       {"flip-bits", &Nemesis::FlipBits},
@@ -124,6 +125,7 @@ absl::Status Nemesis::Mend() {
   if (bad_disk_.disk != nullptr) bad_disk_.disk->Clear();
   for (int id : cluster_->ids()) {
     cluster_->SetWallClock(id, absl::ZeroDuration());
+    cluster_->DelaySyncs(id, 0);
     cluster_->Resume(id);
     if (cluster_->Running(id)) continue;
     const absl::Status started = cluster_->StartServer(id);
@@ -258,6 +260,12 @@ std::string Nemesis::Slow() {
     for (int b : cluster_->ids()) network_->Delay(a, b, delay);
   }
   return absl::StrCat(absl::FormatDuration(delay), " each way");
+}
+std::string Nemesis::SlowDisk() {
+  const int id = random_.OneIn(2) ? Leader() : AnyServer();
+  const auto milliseconds = static_cast<uint8_t>(random_.Between(50, 250));
+  cluster_->DelaySyncs(id, milliseconds);
+  return absl::StrCat(Servers({id}), " takes ", int{milliseconds}, " ms for a sync");
 }
 std::string Nemesis::RollingRestart() {
   for (int id : cluster_->ids()) {

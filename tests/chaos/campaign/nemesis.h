@@ -87,6 +87,7 @@ class Nemesis {
   std::string Bridge();
   std::string Ring();
   std::string Slow();
+  std::string SlowDisk();
   std::string RollingRestart();
   std::string Wipe();
   std::string FlipBits();
