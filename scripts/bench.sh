@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Benchmarks a whole cluster on this machine and prints the results. See docs/internals/benchmarks.md.
+#   scripts/bench.sh zones [--rows LIST] [--only LIST] [--runs N] [--round-trip MS] [--sync MS] [--help]
+#       as root: compares latencies, and pauses at silent failures, with ZooKeeper, etcd and Apache Kafka in three simulated zones
 #   scripts/bench.sh zookeeper [--quick] [--rows LIST] [--rounds N] [--znodes N] [--only zookeeper|synod] [--help]
 #       compares Synod with ZooKeeper 3.9 and with the machine's floors, all through the ZooKeeper protocol
 #   scripts/bench.sh etcd [--rows LIST] [--rounds N] [--keys N] [--only etcd|synod] [--help]
@@ -40,7 +42,7 @@ case "${1:-}" in
   zookeeper) programs=(synod-coordinator zookeeper_load bare_server) ;;
   etcd) programs=(synod-coordinator grpc_load) ;;
   kafka | disks) programs=(synod-coordinator synod-broker synod kafka_load kafka_driver slow_sync) ;;
-  console) programs=(synod-coordinator synod-broker) ;;
+  console | zones) programs=(synod-coordinator synod-broker) ;;
   links | distant_links) programs=(synod-coordinator synod-broker synod) ;;
   topic_backup) programs=(synod-coordinator synod-broker synod kafka_load) ;;
   backup) programs=(synod-coordinator synod) ;;
@@ -61,7 +63,7 @@ if [[ -z $bin ]]; then
   scripts/build.sh lto "${programs[@]}" >&2
   bin=build/lto/bin
 fi
-if [[ $which == disks || $which == console || $which == *links || $which == topic_backup ]]; then  # they share their clusters with the tests
+if [[ $which == disks || $which == console || $which == *links || $which == topic_backup || $which == zones ]]; then  # they share their clusters with the tests
   SYNOD_BIN_DIR=$bin PYTHONPATH=$root exec /usr/bin/python3 -B "scripts/bench/$which.py" "$@"
 fi
 python=python3
