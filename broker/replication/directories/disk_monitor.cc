@@ -1,6 +1,7 @@
 #include "broker/replication/directories/disk_monitor.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace synod::broker::replication {
@@ -23,7 +24,8 @@ DiskMonitor::Done DiskMonitor::Track(Done done) {
   return scope_.Bind([this, entry = running_.insert(now_), began = clock_->Monotonic(),
                       done = std::move(done)](absl::Status status) mutable {
     running_.erase(entry);
-    longest_[0] = std::max(longest_[0], clock_->Monotonic() - began);
+    const absl::Duration took = clock_->Monotonic() - began;
+    if (took >= threshold_ / kQuickPart / kFarSlower) long_syncs_.push_back(took);
     done(std::move(status));
   });
 }
@@ -32,16 +34,26 @@ absl::Duration DiskMonitor::interval() const {
   return std::clamp(threshold_ / 5, absl::Milliseconds(10), absl::Seconds(1));
 }
 
+absl::Duration DiskMonitor::TakeSyncTime() {
+  std::vector<absl::Duration> syncs = std::exchange(long_syncs_, {});
+  std::ranges::sort(syncs, std::greater());
+  absl::Duration spent;
+  for (const absl::Duration took : syncs) {
+    spent += took;
+    if (spent >= threshold_ / 2) return took;
+  }
+  return absl::ZeroDuration();
+}
+
 // A pause of the process lengthens the syncs of one period only.
 bool DiskMonitor::EndPeriod(absl::Duration usual) {
   const absl::Duration quick = threshold_ / kQuickPart;
+  sync_times_ = {TakeSyncTime(), sync_times_[0], sync_times_[1]};
   // It is reported a period before it is judged, so that disks which slow down together know of each other.
-  const absl::Duration lately = std::min(longest_[0], longest_[1]);
-  const absl::Duration lasting = std::min(lately, longest_[2]);
-  if (lately > 2 * reported_ || lately < reported_ / 2)
-    reported_ = lately < quick / kFarSlower ? absl::ZeroDuration() : lately;
-  if (slower_than_usual_ && longest_[0] >= quick) quick_since_ = now_;
-  longest_ = {absl::ZeroDuration(), longest_[0], longest_[1]};
+  const absl::Duration lately = std::min(sync_times_[0], sync_times_[1]);
+  const absl::Duration lasting = std::min(lately, sync_times_[2]);
+  if (lately > 2 * reported_ || lately < reported_ / 2) reported_ = lately;
+  if (slower_than_usual_ && sync_times_[0] >= quick) quick_since_ = now_;
   period_began_ = now_;
   return lasting >= quick && lasting >= kFarSlower * usual;
 }

@@ -39,13 +39,15 @@ class DiskMonitor final : public storage::SyncRunner {
   bool slow() const { return slow_; }
   // Whether it became slow only by the comparison.
   bool slower_than_usual() const { return slower_than_usual_; }
-  // What its slowest syncs keep taking, within a factor of two, so that it rarely changes. Zero if they are quick.
+  // What its syncs keep taking, within a factor of two, so that it rarely changes. Zero if they are quick.
   absl::Duration reported() const { return reported_; }
   // Counts a fault. 1 after ten minutes without one, else twice the last result, up to 16.
   int32_t NextBackOff();
 
  private:
   Done Track(Done done);
+  // Of this period: the disk has spent half of it in syncs that took at least so long. A few long ones do not count.
+  absl::Duration TakeSyncTime();
   // Ends a period that is as long as the threshold. Returns whether the syncs stay far slower than `usual`.
   bool EndPeriod(absl::Duration usual);
 
@@ -53,8 +55,9 @@ class DiskMonitor final : public storage::SyncRunner {
   const Clock* const clock_;
   const absl::Duration threshold_;
   absl::Duration now_;
-  std::multiset<absl::Duration> running_;       // start times
-  std::array<absl::Duration, 3> longest_ = {};  // sync that ended in this period, and in those before
+  std::multiset<absl::Duration> running_;          // start times
+  std::vector<absl::Duration> long_syncs_;         // that have ended in this period, and are long enough to be reported
+  std::array<absl::Duration, 3> sync_times_ = {};  // of the last periods, the latest first
   absl::Duration period_began_;
   absl::Duration reported_;
   bool slow_ = false;

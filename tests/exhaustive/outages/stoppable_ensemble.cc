@@ -40,7 +40,8 @@ class StoppableEnsemble::Session final : public EnsembleSession {
   void OnChange(std::function<void(SessionChange)> changed) override { record_->changed = std::move(changed); }
   void SetPaused(bool) override {}
   void Disturb(Random*) override {}
-  void Heal() override {}
+  void Cut() override { record_->client->Cut(); }
+  void Heal() override { record_->client->Heal(); }
 
  private:
   StoppableEnsemble* const ensemble_;

@@ -56,8 +56,8 @@ TEST_F(DiskMonitorTest, ItIsNotSlowIfTheOthersAreTooOrThereAreNone) {
 
 TEST_F(DiskMonitorTest, OccasionalLongSyncsAreNeitherReportedNorSlow) {
   for (int round = 0; round < 10; ++round) {
-    Work(1, absl::Seconds(3), absl::ZeroDuration());
-    Work(11, absl::Milliseconds(10), absl::ZeroDuration());
+    Work(1, absl::Seconds(round == 0 ? 4 : 2), absl::ZeroDuration());
+    Work(4, absl::Milliseconds(10), absl::ZeroDuration());
     EXPECT_FALSE(monitor_.slow());
     EXPECT_EQ(monitor_.reported(), absl::ZeroDuration());
   }

@@ -188,7 +188,8 @@ TEST(TopicBackup, ACorruptBatchAnotherClusterAndAnEmptiedStoreAreNoticed) {
   backups.ExpectCurrent();
   backups.cluster.topics["b"].Write(0, 1);
   backups.cluster.topics["b"].logs[0].batches[6].back() ^= 1;
-  EXPECT_THAT(backups.BackUp(), Contains("b-0: the leader's batch at offset 4 is corrupt"));
+  EXPECT_THAT(backups.BackUp(),
+              Contains("b-0: the leader's batch at offset 4 is corrupt; `synod topic verify` repairs it"));
   backups.cluster.cluster_id = "two";
   EXPECT_THAT(backups.BackUp(), Contains(HasSubstr("holds backups of cluster one")));
 }
