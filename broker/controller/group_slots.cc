@@ -15,13 +15,28 @@ using cluster::Write;
 using cluster::WriteOutcome;
 using cluster::WriteResult;
 
-std::map<int32_t, GroupSlot> ReassignSlots(const std::vector<GroupSlot>& now, const Brokers& brokers) {
-  const bool somebody_stays =
-      std::any_of(brokers.begin(), brokers.end(), [](const auto& broker) { return !broker.second.leaving; });
-  std::map<BrokerId, std::set<int32_t>> owned;  // by who may own slots
+namespace {
+
+// A transaction's coordinator and the leaders of its partitions call each other, so it needs a link to every broker.
+std::set<BrokerId> PossibleSlotOwners(const Brokers& brokers) {
+  std::map<BrokerId, std::set<BrokerId>> cut;
   for (const auto& [id, broker] : brokers) {
-    if (!broker.leaving || !somebody_stays) owned[id];
+    for (const BrokerId other : broker.disks.unreachable) {
+      if (!brokers.contains(other)) continue;
+      cut[id].insert(other);
+      cut[other].insert(id);
+    }
   }
+  std::map<std::pair<bool, size_t>, std::set<BrokerId>> by_drawbacks;
+  for (const auto& [id, broker] : brokers) by_drawbacks[{broker.leaving, cut[id].size()}].insert(id);
+  return by_drawbacks.empty() ? std::set<BrokerId>() : by_drawbacks.begin()->second;
+}
+
+}  // namespace
+
+std::map<int32_t, GroupSlot> ReassignSlots(const std::vector<GroupSlot>& now, const Brokers& brokers) {
+  std::map<BrokerId, std::set<int32_t>> owned;  // by who may own slots
+  for (const BrokerId id : PossibleSlotOwners(brokers)) owned[id];
   std::map<int32_t, GroupSlot> changes;
   if (owned.empty()) return changes;
   std::vector<int32_t> free;

@@ -13,8 +13,8 @@
 namespace synod::broker::controller {
 
 // The slots that must change hands, with what is to be written: an owner that is registered otherwise than when it got
-// the slot has lost it, one that is leaving gives it up if another broker stays. Pure. `now` has all slots; versions
-// stay as they are.
+// the slot has lost it, one that is leaving gives it up if another broker stays, and so does one with more cut links
+// than another (B52). Pure. `now` has all slots; versions stay as they are.
 std::map<int32_t, cluster::GroupSlot> ReassignSlots(const std::vector<cluster::GroupSlot>& now, const Brokers& brokers);
 
 // Loop thread only.

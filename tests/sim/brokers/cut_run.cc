@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "tests/sim/brokers/administrator.h"
 #include "tests/sim/brokers/group_member.h"
 #include "tests/sim/brokers/loss_checker.h"
@@ -48,6 +51,7 @@ class CutRun {
       Cut();
       loop_.StepUntil(kTimeToAdapt, nullptr);
       Watch();
+      JudgeSlots();
       Finish();
     }
     ++counts_["runs with lasting cuts"];
@@ -157,6 +161,17 @@ class CutRun {
         if (!network_.Blocked(each->id(), other.value()))
           loop_.Fail(absl::StrCat("broker ", each->id(), " reports broker ", other.value(), " as unreachable (B48)"));
       }
+    }
+  }
+
+  void JudgeSlots() {
+    std::set<BrokerId> cut;
+    for (const auto& each : brokers_) {
+      for (const BrokerId other : each->node()->disk_report().unreachable) cut.insert({BrokerId(each->id()), other});
+    }
+    for (int32_t slot = 0; slot < broker::cluster::kGroupSlots && std::ssize(cut) < count_; ++slot) {
+      const auto owner = broker::cluster::DecodeGroupSlot(below_->Get(broker::cluster::GroupSlotPath(slot))->data, 0);
+      if (cut.contains(owner->broker)) loop_.Fail(absl::StrCat("slot ", slot, " stays behind a cut link (B52)"));
     }
   }
 

@@ -82,6 +82,18 @@ std::vector<cluster::GroupSlot> Apply(std::vector<cluster::GroupSlot> slots, con
   return slots;
 }
 
+TEST(GroupSlots, B52GoToTheBrokersWithTheFewestCutLinks) {
+  Brokers brokers = MakeBrokers(3);
+  size_t moved = 0;
+  auto slots = Apply(std::vector<cluster::GroupSlot>(cluster::kGroupSlots), brokers, &moved);
+  brokers[BrokerId(1)].disks.unreachable = {BrokerId(2), BrokerId(7)};
+  slots = Apply(slots, brokers, &moved);
+  for (const cluster::GroupSlot& slot : slots) EXPECT_EQ(slot.broker, BrokerId(3));
+  brokers[BrokerId(1)].disks.unreachable = {BrokerId(7)};
+  Apply(slots, brokers, &moved);
+  EXPECT_EQ(moved, 33u) << "broker 7 is not registered, so no link is cut";
+}
+
 TEST(GroupSlots, B8AreSpreadEvenlyWithAsFewMovesAsPossible) {
   Brokers brokers = MakeBrokers(2);
   size_t moved = 0;
