@@ -15,7 +15,7 @@ struct FollowerProgress {
   absl::Duration caught_up_at = -absl::InfiniteDuration();
   absl::Duration fetched_at = -absl::InfiniteDuration();
   int64_t end_at_fetch = INT64_MAX;
-  absl::Duration silence = {};  // for how long its broker has not fetched; not zero only while it lacks records
+  absl::Duration silence = {};  // for how long its broker has not fetched
   bool serves_consumers = false;
   bool removed = false;  // from the in-sync set, since its last fetch
 

@@ -105,14 +105,13 @@ void Leadership::SetState(cluster::PartitionState state) {
 void Leadership::OnDiskFull(absl::Duration now) { disk_full_ = now - began_at_ >= lag_time_max_; }
 
 // A follower may have had no reason to fetch from this broker before the epoch began.
-bool Leadership::OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, int64_t leader_end,
-                            absl::Duration now) {
-  bool any = false;
+bool Leadership::OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, absl::Duration now) {
+  bool matters = false;
   for (auto& [id, follower] : followers_) {
-    if (follower.synced_offset < leader_end) follower.silence = std::min(silence_of(id), now - began_at_);
-    any |= follower.silence >= silence_max_;
+    const bool was_silent = std::exchange(follower.silence, std::min(silence_of(id), now - began_at_)) >= silence_max_;
+    matters |= follower.silence >= silence_max_ ? !was_silent || Contains(state_.isr, id) : was_silent;
   }
-  return any;
+  return matters;
 }
 
 void Leadership::OnTime(absl::Duration now) {
@@ -243,7 +242,7 @@ void Leadership::Advance() {
 bool Leadership::MayJoin(BrokerId id, const Follower& follower, int64_t leader_end) const {
   // A follower that was removed must fetch again, or one that is cut off would join and leave for ever. One that had
   // the whole log is exempt, because a fetch session does not repeat an idle fetch.
-  if (follower.removed && follower.synced_offset < leader_end) return false;
+  if ((follower.removed && follower.synced_offset < leader_end) || follower.silence >= silence_max_) return false;
   return IsReplica(id) && !Contains(assignment_.leaving, id) && RegisteredNow(id, follower.czxid) &&
          follower.synced_offset >= std::max(high_watermark_, epoch_start_);
 }

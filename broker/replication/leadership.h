@@ -52,7 +52,7 @@ class Leadership {
     int64_t log_start = 0;
     // No record from here on was acknowledged by any leader; -1: not known.
     int64_t unacknowledged_from = -1;
-    // A follower that lacks records and has not fetched for this long leaves the in-sync set (B49).
+    // A follower that has not fetched for this long leaves the in-sync set (B49).
     absl::Duration silence_max = absl::InfiniteDuration();
   };
   Leadership(BrokerId self, Beginning beginning, Assignment assignment);
@@ -86,8 +86,8 @@ class Leadership {
   void OnDiskFull(absl::Duration now);
   // The agreed start is to rise this far. Unless it is `urgent`, it only goes along with the next change.
   void WantStart(const AgreedStart& start, bool urgent);
-  // Notes for how long the followers that lack records have not fetched. Returns whether one is past `silence_max`.
-  bool OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, int64_t leader_end, absl::Duration now);
+  // Notes for how long the followers have not fetched. Returns whether that may change the in-sync set.
+  bool OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, absl::Duration now);
   // Time passes: who was about to join and is silent holds nobody up any longer.
   void OnTime(absl::Duration now);
 

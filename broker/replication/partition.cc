@@ -424,8 +424,7 @@ void Partition::CheckInSync() {
 }
 
 void Partition::CheckSilentFollowers(absl::FunctionRef<absl::Duration(BrokerId)> silence_of) {
-  if (!leadership_.has_value() || high_watermark() >= log()->end_offset()) return;
-  if (leadership_->OnSilences(silence_of, log()->end_offset(), surroundings_->clock->Monotonic())) CheckInSync();
+  if (leadership_.has_value() && leadership_->OnSilences(silence_of, surroundings_->clock->Monotonic())) CheckInSync();
 }
 
 void Partition::MaybeWantChange() {
@@ -450,7 +449,8 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   leadership_->OnDamage(replica_log_.damage().from() >= 0, replica_log_.damage().last_from());
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
-    const char* const cause = replica_log_.damage().from() >= 0 ? "the log is corrupt" : "the disk is full";
+    const char* cause = isolated_ ? "its followers cannot reach it" : "the disk is full";
+    if (replica_log_.damage().from() >= 0) cause = "the log is corrupt";
     surroundings_->events->Add({name_.ToString(), absl::StrCat("resigning as leader (", cause, ")"), "", true});
   }
   return next;

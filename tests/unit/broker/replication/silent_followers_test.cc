@@ -19,7 +19,7 @@ class SilentFollowersTest : public LeadershipTest {
   }
   static std::optional<cluster::PartitionState> After(Leadership* leadership, int64_t second,
                                                       std::map<BrokerId, int> silences) {
-    leadership->OnSilences([&](BrokerId id) { return absl::Seconds(silences[id]); }, 110, At(second));
+    leadership->OnSilences([&](BrokerId id) { return absl::Seconds(silences[id]); }, At(second));
     return leadership->BeginChange(110, At(second));
   }
 };
@@ -34,6 +34,16 @@ TEST_F(SilentFollowersTest, B49OneLeavesAfterTheLimitAndHoldsNothingBack) {
   EXPECT_EQ(leadership.high_watermark(), 110);
   Fetch(&leadership, kK, 110, 110, 9);
   EXPECT_EQ(Isr(leadership.BeginChange(110, At(9))), Ids({kLeader, kN, kK}));
+}
+
+// Otherwise a producer of many partitions would wait for one after the other.
+TEST_F(SilentFollowersTest, B49ItLeavesAnIdlePartitionTooUntilItsBrokerFetchesAgain) {
+  Leadership leadership = LeadWithWaitingRecords();
+  for (const BrokerId id : {kN, kK}) Fetch(&leadership, id, 110, 110, 2);
+  EXPECT_EQ(Isr(After(&leadership, 8, {{kK, 6}})), Ids({kLeader, kN}));
+  leadership.OnChangeDone(7, 8);
+  EXPECT_EQ(After(&leadership, 9, {{kK, 7}}), std::nullopt);
+  EXPECT_EQ(Isr(After(&leadership, 10, {})), Ids({kLeader, kN, kK}));
 }
 
 TEST_F(SilentFollowersTest, B49NoneLeavesIfTheOtherIsFallingSilentToo) {

@@ -129,9 +129,10 @@ TEST_F(WriteQueueTest, AWriteForWhichTheEnsembleHasNoRoomFailsAlone) {  // L11
   Add(1, "/old");
   Add(2, "/new");
   Add(3, "/older");
+  size_t answered = 0;
   for (const WriteOutcome& outcome : {full, WriteOutcome(), full, WriteOutcome()}) {
     Run();
-    store.commits.back().second(outcome);
+    store.commits.at(answered++).second(outcome);
   }
   EXPECT_THAT(log, ElementsAre("/old NONE", "/new COORDINATOR_NOT_AVAILABLE", "/older NONE"));
   Add(1, "/a");
@@ -162,8 +163,7 @@ TEST_F(WriteQueueTest, DroppedWritesAreAnsweredOnceAndNotSentAgain) {
   store.Answer(WriteResult::kConflict, 3);
   Run();
   EXPECT_THAT(log, SizeIs(2));
-  store.Answer(WriteResult::kDone);
-  EXPECT_THAT(log, SizeIs(2));
+  EXPECT_THAT(store.commits, SizeIs(1));
 }
 
 TEST_F(WriteQueueTest, LimitsOfTheEnsembleAreKept) {
