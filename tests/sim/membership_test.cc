@@ -254,12 +254,12 @@ TEST_F(SimulatedMembership, ALeaderWhoseDiskHangsReleasesItsClientsWithoutTouchi
   Pass(absl::Seconds(1));
   const uint32_t hung = Leader();
   const Term term = servers_[hung]->node()->term();
-  servers_[hung]->HangSync(absl::Seconds(5));
+  servers_[hung]->HangSync(absl::Seconds(8));
   ASSERT_TRUE(Writes(hung));
   const uint64_t syncs = servers_[hung]->syncs();
-  const absl::Duration began = world_.now();
-  EXPECT_FALSE(Writes(hung));
-  EXPECT_LT(world_.now() - began, absl::Milliseconds(500));
+  Pass(absl::Seconds(2));
+  EXPECT_TRUE(Writes(hung)) << "the followers commit without it";
+  Pass(absl::Milliseconds(1500));
   EXPECT_THAT(At(hung).Status().refusal, HasSubstr("log sync hangs"));
   Pass(absl::Seconds(2));
   EXPECT_FALSE(Ready(hung));

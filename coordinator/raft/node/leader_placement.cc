@@ -35,10 +35,10 @@ void LeaderPlacement::OnSynced(absl::Duration took, absl::Duration now) {
 
 uint32_t LeaderPlacement::MedianSyncMs() const {
   std::vector<absl::Duration> sorted(syncs_.begin(), syncs_.end());
-  sorted.resize(kSyncsKept);  // those that are missing count as quick
+  if (sorted.empty()) return 0;
   std::ranges::sort(sorted);
   const auto median =
-      static_cast<uint32_t>(absl::ToInt64Milliseconds(std::min(sorted[kSyncsKept / 2], absl::Hours(1))));
+      static_cast<uint32_t>(absl::ToInt64Milliseconds(std::min(sorted[(sorted.size() - 1) / 2], absl::Hours(1))));
   return median < kQuickSyncMs ? 0 : median;
 }
 

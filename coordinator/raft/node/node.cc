@@ -17,6 +17,8 @@ namespace {
 // Ticks made up for after the loop slept: more would let a server that was stopped run through its timeouts before it
 // has read what its peers said meanwhile.
 constexpr int kTicksAtOnce = 3;
+// So many election timeouts a leader's sync may take before it hands over.
+constexpr int kTimeoutsOfHungSync = 10;
 
 }  // namespace
 
@@ -184,8 +186,10 @@ void Node::OnTick() {
   }
   if (ticks == kTicksAtOnce) last_tick_ = now;
 
-  // L8: a leader whose disk hangs hands over, and so does one that came to lead while it hung.
-  if (disk_stalled) core_->OwnDiskStalled();
+  // L8: the followers commit without a leader whose disk hangs, so a brief stall is worth no election.
+  const bool lasts =
+      now - writer_.sync_started() > config_.tick * config_.core.election_ticks_min * kTimeoutsOfHungSync;
+  if (disk_stalled && (lasts || writer_.unsynced_bytes() >= config_.queue_bytes_max)) core_->OwnDiskStalled();
   if (!Durable(writer_.MaybeWriteMark(now, core_->commit()))) return;
   repairs_.Tick(Now(), *core_);
   sender_.Tick(now);

@@ -232,11 +232,11 @@ Finding CheckLinks(const EnsembleView& view) {
     };
     const Ids cut = servers_that_see(false);
     if (cut.empty() || servers_that_see(true).empty()) continue;
-    return HealthOf(
-        "warning",
-        absl::StrCat("Servers ", std::min(cut[0], other.id), " and ", std::max(cut[0], other.id),
-                     " cannot reach each other, but the ensemble has a quorum."),
-        absl::StrCat("Check the network between their peer ports: the next election may need it.", kSeeDown));
+    return HealthOf("warning",
+                    absl::StrCat("Servers ", std::min(cut[0], other.id), " and ", std::max(cut[0], other.id),
+                                 " cannot reach each other, but the ensemble has a quorum."),
+                    "Check the network between their peer ports: the next election may need it. See "
+                    "docs/troubleshooting.md#servers-cannot-reach-each-other.");
   }
   return std::nullopt;
 }

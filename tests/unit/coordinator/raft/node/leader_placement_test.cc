@@ -47,6 +47,16 @@ TEST_F(LeaderPlacementTest, ADiskThatStaysSlowHandsOverToTheQuickServerWithTheHi
   EXPECT_GE(transport_.Take<interfaces::Fitness>().back().second.sync_ms, 150U);
 }
 
+TEST_F(LeaderPlacementTest, OneSyncMustHangForSecondsBeforeItHandsOver) {  // L8
+  EXPECT_EQ(SuccessorWithin(2, absl::InfiniteDuration()), 0U);
+  EXPECT_NE(SuccessorWithin(2, absl::InfiniteDuration()), 0U);
+}
+
+TEST_F(LeaderPlacementTest, AnIdleServerReportsTheFewSyncsThatItHasMade) {
+  SuccessorWithin(2, absl::Milliseconds(500));
+  EXPECT_GE(transport_.Take<interfaces::Fitness>().at(0).second.sync_ms, 500U);
+}
+
 TEST_F(LeaderPlacementTest, ItStaysIfNoMajorityIsQuicker) {
   Say(2, interfaces::Fitness{.sync_ms = 100});
   EXPECT_EQ(SuccessorWithin(20, kSlow), 0U);
