@@ -63,9 +63,9 @@ bool LossChecker::MayHaveLost(const cluster::Loss& loss, const cluster::LostRang
   if (exposed_.contains(partition)) return true;
   if (kind != cluster::kTruncatedLoss) return false;
   if (restores_) return true;
-  if (loss.possible && parts_.network->WasEverBlocked(loss.broker.value()) &&
-      parts_.truth->HasWritesWithoutReplicas(partition))
-    return true;
+  const bool was_silent =
+      parts_.network->WasEverBlocked(loss.broker.value()) || parts_.broker(loss.broker).counts().pauses > 0;
+  if (loss.possible && was_silent && parts_.truth->HasWritesWithoutReplicas(partition)) return true;
   const auto superseded = superseded_.find(partition);
   if (!loss.possible || superseded == superseded_.end()) return false;
   return !only_acks_all_ || superseded->second != loss.broker || parts_.broker(loss.broker).counts().crashes > 0;

@@ -5,7 +5,7 @@
 // - Records were set aside after an election that had waited in vain for an absent replica, or that replaced an absent
 //   sole member of the ISR, which may have acknowledged records with acks=1. Such a loss must be marked as possible.
 //   If no client used acks=1, a broker that wrote the whole log and never crashed knows better, and must not list it.
-// - A leader that other brokers could not reach has set aside records of a producer with acks=1 (B50).
+// - A leader that was cut off or paused has set aside records of a producer with acks=1 (B50).
 // - Corruption has hit records that only the sole member of the ISR had, and that were not acknowledged yet.
 // - The run has said that it restores the ensemble, or removes the topic's znodes.
 // Whoever knows of a loss asks Find whether it was reported.

@@ -46,7 +46,8 @@ class SimBroker {
     uint64_t moves_crashed = 0;
     uint64_t rolled_back = 0;  // directories
     uint64_t crashes = 0;      // ends without a complete graceful stop
-    uint64_t late = 0;         // messages to other brokers that were repeated, or whose answer was delayed
+    uint64_t pauses = 0;
+    uint64_t late = 0;  // messages to other brokers that were repeated, or whose answer was delayed
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.
   SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below, int id, broker::BrokerOptions common);
