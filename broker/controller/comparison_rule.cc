@@ -90,8 +90,10 @@ class ComparisonRule {
                      (HasSoleMember() && missing_.contains(state_.isr.front()));
     if (plan.loss != Comparison::Loss::kNone) return result;
     result.holders = holders_;
-    if (unclean && lacks_a_log && (plan.all_holders_damaged || SoundLogs(plan.best).empty()))
-      result.loss = Comparison::Loss::kDamagedLog;
+    // A damaged holder that leads reports what it may lack (B47). A sound replica in its place knows nothing of that.
+    const bool sound_leader = !SoundLogs(plan.best).empty();
+    const bool did_not_wait = unclean && lacks_a_log;
+    if (sound_leader ? plan.all_holders_damaged : did_not_wait) result.loss = Comparison::Loss::kDamagedLog;
     return result;
   }
 

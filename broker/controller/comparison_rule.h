@@ -35,7 +35,7 @@ struct Comparison {
   enum class Loss : uint8_t {
     kNone,                 // unless a disk is outdated, and nothing shows it
     kSoleMemberOutdated,   // what it committed alone
-    kDamagedLog,           // an unclean election did not wait for a sound log; one that returns in time takes over
+    kDamagedLog,           // what damage took from the end of the holders' logs; one that returns in time takes over
     kNoCompleteLogIsKnown  // an unclean election
   };
 

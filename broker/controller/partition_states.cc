@@ -44,8 +44,8 @@ constexpr std::string_view kElectionRequested =
 constexpr std::string_view kUncleanElectionEnabled =
     "unclean.leader.election.enable elected the most recent available log; records after its end may be lost";
 constexpr std::string_view kLogsOutdated =
-    "the in-sync replicas returned with outdated logs, and the most recent other log was elected; records after its "
-    "end may be lost";
+    "the in-sync replicas returned with outdated or damaged logs, and the most recent other log was elected; records "
+    "after its end may be lost";
 constexpr size_t kMaxLosses = 3;
 
 // A leader that applies a permit of `synod link rewind` shortens its log on purpose, so after a restart the log must

@@ -165,6 +165,20 @@ TEST_F(ComparisonRuleTest, B32AReplicaThatReplacesADamagedMemberUncleanlyIsAPoss
   EXPECT_EQ(Compare(/*unclean=*/true).loss, Comparison::Loss::kDamagedLog);
 }
 
+TEST_F(ComparisonRuleTest, B47AReplicaThatReplacesDamagedMembersIsAPossibleLossInACleanElectionToo) {
+  state().isr = {BrokerId(2), BrokerId(3)};
+  Return(2, 5, 30, /*damaged=*/true);
+  Return(3, 5, 30, /*damaged=*/true);
+  for (const int64_t end : {30, 50}) {
+    Return(1, 5, end);
+    logs_[1].high_watermark = 30;
+    EXPECT_EQ(Outcome(), "[1]");
+    EXPECT_EQ(Compare().loss, Comparison::Loss::kDamagedLog);
+  }
+  Return(3, 5, 30);
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNone);
+}
+
 TEST_F(ComparisonRuleTest, B26AMemberThatStayedRegisteredLeadsAtOnceEvenIfItIsLeaving) {
   Register(1);
   Register(3);
