@@ -11,6 +11,7 @@ run build/lto/bin/load_meter_bench --benchmark_min_time=0.01
 for benchmark in zookeeper kafka tls sizing disks; do
   run scripts/bench.sh "$benchmark" --quick
 done
+run scripts/bench.sh zones --runs 1 --seconds 1 --warm-up 1 --rows latency,follower-silent
 run scripts/bench.sh threads --rounds 1 --seconds 1 --warm-up 1
 run scripts/bench.sh etcd --rounds 1 --seconds 1 --keys 10000
 run scripts/bench.sh backup --znodes 10000 --rounds 1 --seconds 1

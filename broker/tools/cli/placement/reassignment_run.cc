@@ -417,7 +417,7 @@ std::string ReassignmentRun::WhySlow(const RunningMove& running) const {
   if (free >= 0 && free < lag)
     return absl::StrCat(behind, " and has only ", HumanBytes(static_cast<uint64_t>(free)), " of free disk space");
   return absl::StrCat(behind, " and is not catching up; the throttle (--throttle, or a lower rate in the brokers' ",
-                      "config) must exceed what producers write. If it does, see that broker's log");
+                      "config) must exceed what producers write. If it does, `synod health` says why");
 }
 
 std::vector<std::string> ReassignmentRun::Obstacles() const {
