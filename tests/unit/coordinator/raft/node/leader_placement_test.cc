@@ -54,7 +54,9 @@ TEST_F(LeaderPlacementTest, OneSyncMustHangForSecondsBeforeItHandsOver) {  // L8
 
 TEST_F(LeaderPlacementTest, AnIdleServerReportsTheFewSyncsThatItHasMade) {
   SuccessorWithin(2, absl::Milliseconds(500));
-  EXPECT_GE(transport_.Take<interfaces::Fitness>().at(0).second.sync_ms, 500U);
+  const auto reports = transport_.Take<interfaces::Fitness>();
+  ASSERT_FALSE(reports.empty());
+  EXPECT_GE(reports.back().second.sync_ms, 500U);
 }
 
 TEST_F(LeaderPlacementTest, ItStaysIfNoMajorityIsQuicker) {
