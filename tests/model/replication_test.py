@@ -33,7 +33,9 @@ SOUND = {
     "lost_segment": f"writes=2 deletions=1 {ONE_FAULT} lost_segment",
     "two_faults_of_any_recognized_kind": f"writes=2 {TWO_FAULTS} old_disk corruption lost_segment",
     "corruption_in_all_replicas": "writes=2 faults=3 tolerated_faults=3 corruption",
-    "isolated_leader": f"writes=2 {ONE_FAULT} old_disk isolation",
+    "isolated_leader": "writes=2 isolation",
+    # The cut is the first fault, so the old disk is the second.
+    "isolated_leader_and_old_disk": "writes=2 faults=1 tolerated_faults=0 old_disk isolation",
     "full_disk": "writes=2 deletions=1 full_disk excuse_requested",
     "upgrade": f"writes=2 deletions=1 upgrade {ONE_FAULT} lost_segment",
     "restore": "writes=2 deletions=1 restore",
