@@ -118,7 +118,8 @@ def test_a_broker_without_the_ensemble_sends_clients_to_its_successors_and_serve
 
     old = start_cluster(site, behind_gate)
     with Connection(old.port) as connection:
-        solo = {"name": "solo", "num_partitions": -1, "replication_factor": -1, "assignments": [{"partition_index": 0, "broker_ids": [old.id]}]}
+        solo = {"name": "solo", "num_partitions": -1, "replication_factor": -1,
+                "assignments": [{"partition_index": 0, "broker_ids": [old.id]}]}
         assert not errors(connection.ask("CreateTopics", topics=[solo], timeout_ms=10000))
     assert produce(old, b"before", topic="solo") == []
     wait(lambda: old.id in coordinators(old), "it coordinates groups")
@@ -154,8 +155,8 @@ def set_delay(path, milliseconds):
 
 def test_a_coordinator_whose_disk_stays_slow_hands_over_and_is_named(site, monkeypatch):
     servers = [site.coordinator(number) for number in (1, 2, 3)]
-    delays = {server.id: start_with_slow_disk(server.configure(servers, {"electionTimeoutMin": 1000, "electionTimeoutMax": 2000}), monkeypatch)
-              for server in servers}
+    timeouts = {"electionTimeoutMin": 1000, "electionTimeoutMax": 2000}
+    delays = {server.id: start_with_slow_disk(server.configure(servers, timeouts), monkeypatch) for server in servers}
 
     def leader():
         return next((server.id for server in servers if server.status().get("role") == "leader"), None)
