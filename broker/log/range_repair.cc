@@ -189,6 +189,9 @@ absl::Status RangeRepair::Learn(const Patch& patch, int64_t their_compacted_offs
     if (batch.control()) segments.transactions().LearnMarker(batch, rest, segments.active().created_ms);
     rest.remove_prefix(batch.size_bytes());
   }
+  const auto first_transactional = std::ranges::find_if(
+      patch.batches, [](const BatchHeader& batch) { return TransactionTable::Concerns(batch) && !batch.control(); });
+  if (first_transactional != patch.batches.end()) segments.LearnTransactionAt(first_transactional->base_offset);
   // It is a filler, unless compaction has removed all that the producers had written there.
   const bool has_records = std::ranges::any_of(
       patch.batches, [](const BatchHeader& batch) { return !batch.control() && batch.record_count > 0; });

@@ -314,4 +314,10 @@ void SegmentList::OnRepaired(const Segment& segment, SegmentIndex index, const O
   ClearPositions();
 }
 
+void SegmentList::LearnTransactionAt(int64_t offset) {
+  for (Segment& segment : state_.segments) {
+    if (segment.base_offset > offset) segment.first_open_offset = std::min(segment.first_open_offset, offset);
+  }
+}
+
 }  // namespace synod::broker::log

@@ -114,6 +114,8 @@ class SegmentList {
   void OnRepaired(const Segment& segment, SegmentIndex index, const OffsetRange& range, bool with_gaps);
   ProducerTable& producers() { return state_.producers; }
   TransactionTable& transactions() { return state_.transactions; }
+  // A transaction has a batch at `offset`. The segments that began while that batch was missing do not know of it.
+  void LearnTransactionAt(int64_t offset);
   bool LearnEpoch(LeaderEpoch epoch, int64_t offset) { return state_.epochs.Learn(epoch, offset); }
 
   // ---- other parts of the state ----

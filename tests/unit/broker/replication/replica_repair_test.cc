@@ -300,6 +300,48 @@ TEST_F(ReplicaRepairTest, AGapThatAnAbsentReplicaFillsIsNoLoss) {
   ExpectRepaired();
 }
 
+TEST_F(ReplicaRepairTest, AGapKeepsTheMarkerOfATransactionThatARepairBroughtBack) {
+  const auto begin = [this](int32_t sequence) {
+    BatchBuilder batch(
+        {.attributes = BatchHeader::kTransactional, .producer_id = 7, .producer_epoch = 0, .base_sequence = sequence});
+    return Leader().Append(batch.Add("k", std::string(1000, 'x'), cluster_.clock.WallMillis()).Build()).base_offset;
+  };
+  ASSERT_EQ(begin(0), 15);
+  for (int i = 0; i < 4; ++i) Write();
+  ASSERT_EQ(Leader().AppendMarker({7, 0, /*commit=*/true, 1}).base_offset, 20);
+  for (int i = 0; i < 4; ++i) Write();
+  ASSERT_EQ(begin(1), 25);
+  ASSERT_EQ(Leader().AppendMarker({7, 0, /*commit=*/false, 2}).base_offset, 26);
+  cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
+  const auto replace_disk = [this](int32_t id) {
+    if (cluster_.up(id)) Stop(id);
+    ASSERT_TRUE(log::RemoveTree(&cluster_.disk(id), "/data/t-0").ok());
+    cluster_.Start(id);
+    cluster_.Run(absl::Seconds(15));
+  };
+  // Broker 2 begins the marker's segment while the transaction's batch is a placeholder.
+  for (const int32_t id : {2, 3}) Stop(id);
+  Flip(1, 15);
+  Meet(1, 15);
+  replace_disk(2);
+  ASSERT_EQ(cluster_.Replica(2)->log()->damaged_from(), 15);
+  cluster_.Start(3);
+  cluster_.Run(absl::Seconds(15));
+  Restart(1);
+  cluster_.Run(absl::Seconds(15));
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(2));
+
+  for (const int32_t id : {1, 3}) Remove(id, 18);
+  ASSERT_TRUE(cluster_.disk(2).Remove("/data/t-0/00000000000000000019.log").ok());
+  for (int32_t id = 1; id <= 3; ++id) ScrubberOf(id).Request({"t", 0});
+  cluster_.Run(absl::Seconds(15));
+  ASSERT_TRUE(Leader().damage().repair().GapAt(20).has_value());
+  AcceptGaps();
+  replace_disk(3);
+  EXPECT_EQ(cluster_.Replica(3)->log()->AbortedTransactions(0, 27),
+            (std::vector<log::AbortedTransaction>{{7, 25, 26}}));
+}
+
 TEST_F(ReplicaRepairTest, TheStartOffsetPassesAGap) {
   for (int32_t id = 1; id <= 3; ++id) Flip(id, 4);
   for (int32_t id = 1; id <= 3; ++id) Meet(id, 4);
