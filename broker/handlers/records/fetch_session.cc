@@ -350,6 +350,13 @@ bool FetchSession::IsThrottled(const Entry& entry) const {
          parts_.replicas->leader_throttle()->Limits(entry.partition->name(), reader_.broker);
 }
 
+// Only an answer tells a follower that its log agrees with this one. It must know that before it can be elected (B47).
+bool FetchSession::AwaitsAdmission(const Entry& entry) const {
+  const replication::Leadership* const leadership = entry.partition->leadership();
+  return reader_.kind == Reader::Kind::kFollower && entry.told_high_watermark < 0 && leadership != nullptr &&
+         !Contains(leadership->state().isr, reader_.broker);
+}
+
 void FetchSession::LookWhenThrottleAllows() {
   if (std::exchange(waits_for_throttle_, true)) return;
   parts_.replicas->deadlines()->After(parts_.replicas->leader_throttle()->Delay(), [weak = weak_from_this()] {
@@ -379,6 +386,7 @@ bool FetchSession::IsReady() {
       LookWhenThrottleAllows();
       continue;
     }
+    if (readable == 0 && id_ != 0 && AwaitsAdmission(*entry)) return true;
     bytes += readable;
     if (bytes > 0 && bytes >= min_bytes_) return true;
   }

@@ -122,6 +122,7 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   size_t ReadableBytes(const Entry& entry) const;
   // Whether what is sent for it counts against leader.replication.throttled.rate.
   bool IsThrottled(const Entry& entry) const;
+  bool AwaitsAdmission(const Entry& entry) const;
   void LookWhenThrottleAllows();
   // There is reason to answer before the time is up.
   bool IsReady();

@@ -283,6 +283,15 @@ TEST_F(FetchSessionTest, AFollowerThatAsksAgainGetsTheAnswerThatItMayHaveDiscard
   EXPECT_EQ(Ask(&follower, {{0, 0}}), "0:0..0");
 }
 
+TEST_F(FetchSessionTest, B47AFollowerOutsideTheIsrLearnsAtOnceThatItsLogAgrees) {
+  Consumer follower{.info = {.version = 15}, .topic = "", .topic_id = cluster_.Replica(1)->topic_id()};
+  follower.request.replica_state = {{2, 1}};
+  ASSERT_TRUE(Open(&follower, 1));
+  follower.request.max_wait_ms = 500;
+  EXPECT_EQ(Ask(&follower, {{0, 0}}), "0:0..0");
+  EXPECT_EQ(Ask(&follower), "waits");
+}
+
 TEST_F(FetchSessionTest, B37ConsumersCannotEvictOrCloseAFollowersSession) {
   ASSERT_TRUE(Open(&a_, 1) && Open(&b_, 1));
   Consumer follower{.info = {.version = 15}, .topic = "", .topic_id = cluster_.Replica(1)->topic_id()};
