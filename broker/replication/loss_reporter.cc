@@ -35,8 +35,12 @@ bool LossReporter::Report(cluster::Loss loss) {
   if (Remembers(loss.id)) return ids_.at(loss.id) <= durable_version_;
   Remember(loss.id);
   if (parts_.image->losses().entries().contains(loss.id)) return true;
+  // Once a gap is accepted, nothing else tells where it was. Half of the list stays free for other losses.
+  const bool needs_offsets =
+      loss.kind == cluster::kCorruptRecordsLoss && entries_.size() < cluster::LossList::kMaxEntries / 2;
   for (auto& [id, entry] : entries_) {
     if (!entry.open || !MayShareEntry(entry.loss, loss)) continue;
+    if (needs_offsets && entry.loss.ranges.size() >= cluster::Loss::kMaxRanges) continue;
     for (cluster::LostRange& range : loss.ranges) entry.loss.Add(std::move(range));
     entry.loss.omitted += loss.omitted;
     return false;

@@ -456,6 +456,13 @@ TEST_F(LossTest, B32TenThousandPartitionsMakeAFewSmallEntries) {
   EXPECT_EQ(partitions, 10'000);
 }
 
+TEST_F(LossTest, B45EveryGapIsListedWithItsOffsets) {
+  for (int32_t partition = 0; partition < 50; ++partition) Report(partition, cluster::kCorruptRecordsLoss);
+  brokers_.Run(3 * LossReporter::kGatherAgain);
+  EXPECT_EQ(Settled().size(), 3u);
+  for (const auto& [id, loss] : List().entries()) EXPECT_EQ(loss.omitted, 0);
+}
+
 TEST_F(LossTest, B32AFullListDropsAcknowledgedEntriesFirstAndThenCounts) {
   constexpr size_t kMax = cluster::LossList::kMaxEntries;
   int32_t kinds = 0;
