@@ -27,10 +27,21 @@ LossChecker::LossChecker(const RunParts& parts, const ClusterFacts* facts) : par
   });
 }
 
+void LossChecker::SeeLeader(const TopicPartition& partition, broker::BrokerId leader) {
+  // Its peers go on reporting a silent broker for a while after it has answered again (B48).
+  constexpr absl::Duration kReportedFor = absl::Seconds(10);
+  const broker::BrokerId before = std::exchange(leader_.try_emplace(partition, leader).first->second, leader);
+  if (before == leader || before == broker::kNoBroker) return;
+  const absl::Duration since = parts_.world->now() - kReportedFor;
+  if (parts_.network->WasBlockedSince(before.value(), since) || parts_.broker(before).WasPausedSince(since))
+    replaced_while_silent_.emplace(partition, before);
+}
+
 void LossChecker::SeeState(const TopicPartition& partition) {
   const auto state = parts_.judge->states().states().find(partition);
   if (state == parts_.judge->states().states().end() || !parts_.judge->Exists(partition)) return;
   const std::vector<broker::BrokerId> before = std::exchange(in_sync_[partition], state->second.isr);
+  SeeLeader(partition, state->second.leader);
   std::set<broker::BrokerId>& leaders = leaders_[partition];
   if (state->second.leader != broker::kNoBroker && state->second.unclean_epoch == state->second.leader_epoch) {
     if (facts_.forced(partition)) exposed_.insert(partition);
@@ -63,8 +74,7 @@ bool LossChecker::MayHaveLost(const cluster::Loss& loss, const cluster::LostRang
   if (exposed_.contains(partition)) return true;
   if (kind != cluster::kTruncatedLoss) return false;
   if (restores_) return true;
-  const bool was_silent =
-      parts_.network->WasEverBlocked(loss.broker.value()) || parts_.broker(loss.broker).counts().pauses > 0;
+  const bool was_silent = replaced_while_silent_.contains({partition, loss.broker});
   if (loss.possible && was_silent && parts_.truth->HasWritesWithoutReplicas(partition)) return true;
   const auto superseded = superseded_.find(partition);
   if (!loss.possible || superseded == superseded_.end()) return false;

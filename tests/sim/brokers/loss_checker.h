@@ -16,6 +16,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/cluster/losses.h"
@@ -45,6 +46,7 @@ class LossChecker {
   std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;
 
  private:
+  void SeeLeader(const broker::TopicPartition& partition, broker::BrokerId leader);
   void SeeState(const broker::TopicPartition& partition);
   void SeeLoss(const broker::cluster::Loss& loss);
   bool MayHaveLost(const broker::cluster::Loss& loss, const broker::cluster::LostRange& range);
@@ -56,6 +58,9 @@ class LossChecker {
   // For the third, with the broker that had written the whole log, if there is one.
   std::map<broker::TopicPartition, broker::BrokerId> superseded_;
   std::map<broker::TopicPartition, std::set<broker::BrokerId>> leaders_;  // so far
+  std::map<broker::TopicPartition, broker::BrokerId> leader_;
+  // Such a leader may have acknowledged records with acks=1 that no follower has (B50).
+  std::set<std::pair<broker::TopicPartition, broker::BrokerId>> replaced_while_silent_;
   std::map<broker::TopicPartition, std::vector<broker::BrokerId>> in_sync_;
   std::map<broker::TopicPartition, int64_t> sole_copies_;  // see ExpectGapFrom
   std::set<std::string> vanished_;

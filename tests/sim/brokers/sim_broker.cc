@@ -308,7 +308,7 @@ void SimBroker::Crash(CrashKind kind) {
 
 void SimBroker::SetPaused(bool paused) {
   if (!up() || std::exchange(pace_.paused, paused) == paused) return;
-  counts_.pauses += paused ? 1 : 0;
+  paused_until_ = world_->now();
   process_->session->SetPaused(paused);
 }
 

@@ -46,8 +46,7 @@ class SimBroker {
     uint64_t moves_crashed = 0;
     uint64_t rolled_back = 0;  // directories
     uint64_t crashes = 0;      // ends without a complete graceful stop
-    uint64_t pauses = 0;
-    uint64_t late = 0;  // messages to other brokers that were repeated, or whose answer was delayed
+    uint64_t late = 0;         // messages to other brokers that were repeated, or whose answer was delayed
   };
   // `common`: the options of all brokers but for id and directory. All must outlive it.
   SimBroker(World* world, BrokerNetwork* network, EnsembleBelow* below, int id, broker::BrokerOptions common);
@@ -119,6 +118,7 @@ class SimBroker {
 
   bool up() const { return process_ != nullptr; }
   bool paused() const { return pace_.paused; }
+  bool WasPausedSince(absl::Duration time) const { return pace_.paused || paused_until_ >= time; }
   bool leaving() const { return leaving_; }
   int id() const { return id_; }
   const std::string& log_dir_id() const { return log_dir_id_; }
@@ -201,6 +201,7 @@ class SimBroker {
   int disks_ = 0;
   int64_t clock_error_ms_ = 0;
   Pace pace_;
+  absl::Duration paused_until_ = -absl::InfiniteDuration();
   bool powered_ = true;
   bool leaving_ = false;
   bool left_ = false;

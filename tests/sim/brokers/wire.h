@@ -83,11 +83,15 @@ class BrokerNetwork {
   // The same only for the connections that `caller` begins, as by a firewall.
   void BlockCalls(NodeNumber caller, NodeNumber callee) {
     blocked_.insert({caller, callee});
-    ever_blocked_.insert(callee);
+    blocked_until_[callee] = absl::InfiniteDuration();
   }
-  void HealAll() { blocked_.clear(); }
+  void HealAll() {
+    for (const auto& [caller, callee] : std::exchange(blocked_, {})) blocked_until_[callee] = world_->now();
+  }
   bool Blocked(NodeNumber caller, NodeNumber callee) const { return blocked_.contains({caller, callee}); }
-  bool WasEverBlocked(NodeNumber callee) const { return ever_blocked_.contains(callee); }
+  bool WasBlockedSince(NodeNumber callee, absl::Duration time) const {
+    return blocked_until_.contains(callee) && blocked_until_.at(callee) >= time;
+  }
   uint64_t resets() const { return resets_; }
 
  private:
@@ -101,7 +105,7 @@ class BrokerNetwork {
   std::map<NodeNumber, Accept> listeners_;
   std::vector<std::weak_ptr<Wire>> wires_;
   std::set<std::pair<NodeNumber, NodeNumber>> blocked_;
-  std::set<NodeNumber> ever_blocked_;
+  std::map<NodeNumber, absl::Duration> blocked_until_;
   uint64_t resets_ = 0;
 };
 
