@@ -30,9 +30,9 @@ std::string BrokersAre(const std::set<int32_t>& ids) { return BrokerNames(ids) +
 std::string DownAdvice(const ClusterHealth& cluster, const std::set<int32_t>& ids) {
   const bool can_drain = std::ranges::all_of(
       ids, [&](int32_t id) { return cluster.duties.at(id).replication_factor <= cluster.online.size(); });
-  const std::string start =
-      absl::StrCat(StartAdvice(ids), " A broker that runs has lost its connection to the ensemble. If ",
-                   ids.size() == 1 ? "it" : "they", " will not return, ");
+  const std::string start = absl::StrCat(StartAdvice(ids), ids.size() == 1 ? " If it is" : " If they are",
+                                         " running, check the network to the ensemble. If ",
+                                         ids.size() == 1 ? "it" : "they", " will not return, ");
   if (can_drain) return absl::StrCat(start, "run `synod broker drain ", absl::StrJoin(ids, " "), "`.");
   return start + "see docs/troubleshooting.md#replacing-a-broker.";
 }
