@@ -340,10 +340,10 @@ class Recovery {
       }
       state.end_in_doubt |= (fault.corrupt || checkpoint_lost_) && !fault.batch.has_value();
       if (!fault.batch.has_value()) break;
-      if (fault.may_be_marker) state.LoseOpenTransactions();
-      if (fault.hides_producer) state.producers.Clear();
+      if (fault.may_hide_marker) state.LoseOpenTransactions();
+      if (fault.contents.empty()) state.producers.Clear();
       AddDamage(std::max(state.end_offset, state.start_offset), fault.batch->next_offset());
-      state.Add(*fault.batch, now_ms_, settings_.index_interval_bytes);
+      state.Add(*fault.batch, now_ms_, settings_.index_interval_bytes, fault.contents);
     }
     SLOG_INFO("{}: recovery truncated the log to offset {}: the last {} bytes {}", path_, state.end_offset,
               bytes - good, state.end_in_doubt ? "may be corrupt" : "had not been synced");

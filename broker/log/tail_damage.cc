@@ -25,23 +25,28 @@ constexpr size_t kBaseOffsetBytes = 8, kLengthEnd = 12, kChecksummedFrom = 21;
 
 // Where a single flipped bit would explain the wrong checksum of `batch`. A CRC is linear, so the difference between
 // the stored and the computed one depends only on how far the bit is from the end.
-std::optional<size_t> FindFlippedByte(std::string_view batch) {
+std::optional<size_t> FindFlippedBit(std::string_view batch) {
   constexpr uint32_t kCastagnoli = 0x82F63B78;
   const uint32_t difference = BatchHeader::Decode(batch).crc ^ Crc32c(batch.substr(kChecksummedFrom));
-  if (std::popcount(difference) == 1) return kChecksummedFrom - 1;
+  if (std::popcount(difference) == 1) return 8 * (kChecksummedFrom - 1);  // somewhere in the checksum itself
   uint32_t effect = kCastagnoli;
   for (size_t bit = 8 * batch.size(); bit > 8 * kChecksummedFrom; --bit) {
-    if (effect == difference) return (bit - 1) / 8;
+    if (effect == difference) return bit - 1;
     effect = (effect >> 1) ^ ((effect & 1) != 0 ? kCastagnoli : 0);
   }
   return std::nullopt;
 }
 
-bool HasIntactProducerFields(std::string_view batch) {
-  constexpr size_t kProducerFrom = 43, kProducerEnd = 57;
-  if (ChecksumMatches(batch)) return true;
-  const std::optional<size_t> flipped = FindFlippedByte(batch);
-  return flipped.has_value() && (*flipped < kProducerFrom || *flipped >= kProducerEnd);
+// `batch` with its true length and with what its checksum covers as it was written. Empty if that cannot be told.
+std::string RestoreContents(std::string_view batch) {
+  std::string restored(batch);
+  for (size_t i = kBaseOffsetBytes; i < kLengthEnd; ++i)
+    restored[i] = static_cast<char>((batch.size() - kLengthEnd) >> (8 * (kLengthEnd - 1 - i)));
+  if (ChecksumMatches(batch)) return restored;
+  const std::optional<size_t> bit = FindFlippedBit(batch);
+  if (!bit.has_value()) return "";
+  restored[*bit / 8] = static_cast<char>(restored[*bit / 8] ^ (1 << (*bit % 8)));
+  return restored;
 }
 
 class TailExamination {
@@ -72,17 +77,14 @@ class TailExamination {
       if (epoch > last && third.has_value() && third->leader_epoch == epoch.value()) return {.corrupt = true};
       epoch = last;
     }
-    const bool knows_producer = HasIntactProducerFields(bytes_.substr(0, size));
-    return {.corrupt = true,
-            .batch = BatchHeader{.base_offset = state_.end_offset,
-                                 .batch_length = static_cast<int32_t>(size - kLengthEnd),
-                                 .leader_epoch = epoch.value(),
-                                 .last_offset_delta = static_cast<int32_t>(end - state_.end_offset - 1),
-                                 .producer_id = knows_producer ? header_.producer_id : -1,
-                                 .producer_epoch = header_.producer_epoch,
-                                 .base_sequence = header_.base_sequence},
-            .may_be_marker = header_.control() || size == EncodeMarker({}, 0).size(),
-            .hides_producer = !knows_producer};
+    TailFault fault{.corrupt = true, .contents = RestoreContents(bytes_.substr(0, size))};
+    fault.batch = fault.contents.empty() ? BatchHeader() : BatchHeader::Decode(fault.contents);
+    fault.batch->base_offset = state_.end_offset;
+    fault.batch->batch_length = static_cast<int32_t>(size - kLengthEnd);
+    fault.batch->leader_epoch = epoch.value();
+    fault.batch->last_offset_delta = static_cast<int32_t>(end - state_.end_offset - 1);
+    fault.may_hide_marker = fault.contents.empty() && (header_.control() || size == EncodeMarker({}, 0).size());
+    return fault;
   }
 
  private:
@@ -116,7 +118,7 @@ class TailExamination {
   bool IsTorn(std::string_view batch) const {
     const bool matches = ChecksumMatches(batch);
     // Records may have zeros of their own.
-    const std::optional<size_t> flipped = matches ? std::nullopt : FindFlippedByte(batch);
+    const size_t flipped = matches ? SIZE_MAX : FindFlippedBit(batch).value_or(SIZE_MAX);
     for (size_t from = 0, to = 0; from < (matches ? 1 : batch.size()); from = to) {
       to = std::min(batch.size(), from + kSectorBytes - (position() + from) % kSectorBytes);
       const size_t zeros_from = to - std::min(to - from, kTornZeros);
@@ -124,7 +126,7 @@ class TailExamination {
       // These bytes of the expected base offset are zeros anyway.
       if (to <= kBaseOffsetBytes && state_.end_offset >> (8 * (kBaseOffsetBytes - to)) == 0) continue;
       if (matches) return zeros_from < kChecksummedFrom;
-      if (!flipped.has_value() || (zeros_from <= *flipped && *flipped < to)) return true;
+      if (flipped == SIZE_MAX || (zeros_from <= flipped / 8 && flipped / 8 < to)) return true;
     }
     return false;
   }

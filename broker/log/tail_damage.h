@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "broker/log/log_state.h"
@@ -20,8 +21,10 @@ struct TailFault {
   bool corrupt = false;  // otherwise it is a torn write, which was never synced
   // A header for the corrupt batch with its true size and offsets, if those can be told.
   std::optional<BatchHeader> batch = {};
-  bool may_be_marker = false;
-  bool hides_producer = false;  // it may be anybody's, so no producer's next sequence number is known
+  // The batch as it was written, if its checksum tells that. It only updates the producers and transactions, and is
+  // never served. Without it the batch may be anybody's, so no producer's next sequence number is known.
+  std::string contents = {};
+  bool may_hide_marker = false;
 };
 
 // Examines the bytes that follow the last segment of `state`. An interrupted write ends early or leaves sectors of

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/model/transaction_marker.h"
 #include "tests/unit/broker/log/log_harness.h"
 
 namespace synod::broker::log {
@@ -65,6 +66,31 @@ TEST(TailDamage, ARetryOfADamagedBatchIsNotAcknowledged) {
   h.disk.FlipBit(kOnlySegment, batch.size() - 2, 0);
   h.Open();
   EXPECT_EQ(h.Append(batch).error, ErrorCode::kKafkaStorageError);
+}
+
+// Otherwise two replicas that lose different markers both give up the intact records of a transaction that spans them.
+TEST(TailDamage, AFlippedBitInAMarkerCostsNoRecordOfItsTransaction) {
+  const std::string batch =
+      BatchBuilder(
+          {.attributes = BatchHeader::kTransactional, .producer_id = 7, .producer_epoch = 0, .base_sequence = 0})
+          .Add("k", "v", kNow)
+          .Build();
+  const auto damage_after = [&batch](const std::vector<size_t>& bits) {
+    LogHarness h;
+    h.Open();
+    h.Append(batch);
+    EXPECT_TRUE(h.log->AppendMarker({7, 0, /*commit=*/false, 1}, LeaderEpoch(1), kNow).ok());
+    h.Append(MakeBatch(1));
+    h.Sync();
+    h.Crash();
+    for (const size_t bit : bits) h.disk.FlipBit(kOnlySegment, batch.size() + bit / 8, static_cast<int>(bit % 8));
+    h.Open();
+    EXPECT_EQ(h.log->AbortedTransactions(0, 3).size(), bits.size() == 1 ? 1U : 0U);
+    return h.log->damage();
+  };
+  for (size_t bit = 0; bit < 8 * EncodeMarker({}, 0).size(); ++bit)
+    ASSERT_EQ(damage_after({bit}), (std::vector<OffsetRange>{{1, 2}})) << "bit " << bit;
+  EXPECT_EQ(damage_after({550, 570}), (std::vector<OffsetRange>{{0, 2}}));
 }
 
 // Only the journal can tell a later leader epoch.
