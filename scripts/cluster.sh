@@ -131,16 +131,24 @@ addresses() {
 # ---- processes ----
 # A process is ours if its pid and start time are those written when it was started, and it serves our configuration: a recycled pid
 # never is. Not the name of its program: when that is built anew, the linker may have renamed the file that a server runs from.
-start_time() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }
+# The wait loops call these, so they start no program.
+start_time() {
+  local stat fields
+  read -r stat 2>/dev/null <"/proc/$1/stat" || return 1
+  read -ra fields <<<"${stat##*) }"
+  echo "${fields[19]}"
+}
 running_pid() {
-  local pid started
-  [[ -f $(dir_of "$1")/pid ]] || return 1
-  read -r pid started _ <"$(dir_of "$1")/pid" || return 1
+  local pid started words word config
+  config=$(config_of "$1")
+  read -r pid started _ 2>/dev/null <"${config%/*}/pid" || return 1
   [[ $(start_time "$pid") == "$started" ]] || return 1
-  tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | grep -qxF "$(config_of "$1")" || return 1
-  # A zombie has ended; its parent has merely not looked yet.
-  [[ $(sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null | cut -d' ' -f1) != Z ]] || return 1
-  echo "$pid"
+  # A zombie, which has ended although its parent has not looked yet, has no command line.
+  mapfile -d '' words 2>/dev/null <"/proc/$pid/cmdline" || return 1
+  for word in "${words[@]}"; do
+    [[ $word != "$config" ]] || { echo "$pid"; return 0; }
+  done
+  return 1
 }
 
 start_member() {
