@@ -37,14 +37,20 @@ caught_up() { curl --fail --silent --retry 86400 --retry-delay 1 --retry-all-err
 """
 COPIED_OPTIONS = ("--cacert /etc/synod/tls/ca.pem --cert /etc/synod/tls/users/admin/keystore.pem "
                   "--command-config /etc/synod/tls/users/admin/kafka-client.properties\n")
+# It runs a thousand times, and Python takes too long to start.
+SUDO = """#!/bin/sh
+if [ "$1" = -u ]; then user=$2 && shift 2 && set -- setpriv "--reuid=$user" "--regid=$user" --clear-groups "$@"; fi
+exec env -i "PATH=$PATH" "$@"
+"""
 
 
 def set_up():
     """The test of the upgrade starts from the programs in SYNOD_OLD_BIN_DIR; by default, from the current ones under another path."""
     set_up_system(NAMES)
     mount_programs(os.environ.get("SYNOD_OLD_BIN_DIR", BIN), "/run/old-programs")
-    for name in ("systemctl", "sudo", "ssh", "apt-get"):
-        Path("/run/bin", name).write_bytes(Path(__file__).with_name("stand_in.py").read_bytes())
+    stand_in = Path(__file__).with_name("stand_in.py").read_text()
+    for name, text in {"systemctl": stand_in, "ssh": stand_in, "apt-get": stand_in, "sudo": SUDO}.items():
+        Path("/run/bin", name).write_text(text)
         Path("/run/bin", name).chmod(0o755)
 
 

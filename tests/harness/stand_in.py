@@ -1,5 +1,5 @@
 #!/usr/bin/python3 -I
-"""Stand-ins for systemctl, sudo, ssh and apt-get on the machines of runbooks_test.py. The name that it is called by chooses one."""
+"""Stand-ins for systemctl, ssh and apt-get on the machines of runbooks_test.py. The name that it is called by chooses one."""
 import os
 import re
 import select
@@ -80,12 +80,6 @@ def systemctl(*words):
             step(unit)
 
 
-def sudo(*words):
-    if words[0] == "-u":
-        words = ["setpriv", f"--reuid={words[1]}", f"--regid={words[1]}", "--clear-groups", *words[2:]]
-    os.execvpe(words[0], words, {"PATH": os.environ["PATH"]})
-
-
 def ssh(host, *words):
     os.execv(STATE / "logins" / host, [host, "-c", " ".join(words)])
 
@@ -99,4 +93,4 @@ def apt_get(action, package):
 
 
 if __name__ == "__main__":
-    {"systemctl": systemctl, "sudo": sudo, "ssh": ssh, "apt-get": apt_get}[Path(sys.argv[0]).name](*sys.argv[1:])
+    {"systemctl": systemctl, "ssh": ssh, "apt-get": apt_get}[Path(sys.argv[0]).name](*sys.argv[1:])
