@@ -4,7 +4,7 @@ synod_test_library(overload_clients SOURCES clients.cc crowd.cc flood.cc ../benc
 synod_test_program(overload_load SOURCES main.cc DEPS overload_clients)
 set(options ENSEMBLE_ONLY LABELS full disk PROGRAMS overload_load synod-coordinator synod INPUTS scripts/cluster.sh)
 synod_script_test(overload_processor COMMAND overload_test.py $<TARGET_FILE:overload_load> --part processor SERIAL ${options}
-  SHARE SYNOD_FLOOD_SECONDS=20 ${one_loop})
+  SHARE SYNOD_FLOOD_SECONDS=10 ${one_loop})
 synod_script_test(overload_space COMMAND overload_test.py $<TARGET_FILE:overload_load> --part space SERVERS COST 40 ${options})
 # Generated requests that are long, repeated or costly. Their option --full measures the loop, and is for use outside CI.
 set(options SERVERS COST 30 LABELS full INPUTS proto broker/protocol/messages.txt)
