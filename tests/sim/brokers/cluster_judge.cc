@@ -218,14 +218,16 @@ bool ClusterJudge::IsHeldOutside(const TopicPartition& partition, const StateJud
   });
 }
 
-// A sole member may be elected before it has synced its log. If it loses that, its stored position shows it, and an
-// eligible replica takes over (B31).
+// A sole member may be elected before it has synced its log, or on a report that has outlived its process. If it loses
+// records, its stored position shows it, and an eligible replica takes over (B31).
 bool ClusterJudge::IsHeldUntilSynced(const TopicPartition& partition, const StateJudge::PartitionState& state) const {
   const Topic* const topic = TopicOf(partition);
   const int64_t end = AcknowledgedEnd(partition);
   if (topic == nullptr || state.isr.size() != 1 || end > state.alone_at.offset) return false;
-  const auto* const sole = broker(state.isr.front()).Find(partition);
-  if (sole == nullptr || sole->log()->end_offset() < end) return false;
+  const SimBroker& member = broker(state.isr.front());
+  const bool died = !member.up() || member.registration() != state.registrations.at(state.isr.front());
+  const auto* const sole = member.Find(partition);
+  if (!died && (sole == nullptr || sole->log()->end_offset() < end)) return false;
   return std::ranges::any_of(state.eligible, [&](const auto& eligible) {
     const SimBroker& holder = broker(eligible.first);
     return holder.log_dir_id() == eligible.second && holder.HeldEnd(topic->id, partition.partition) >= end;
