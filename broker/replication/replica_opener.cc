@@ -137,11 +137,11 @@ Partition* ReplicaOpener::OpenLog(LogDirectory* directory, const TopicPartition&
   if (const auto from = directory->contents()->unacknowledged.extract({topic_id, name.partition}))
     partition->SetUnacknowledgedFrom(from.mapped());
   // The partition may have removed a corrupt last batch (B33). All that the only in-sync replica had is committed,
-  // unless it appended that batch in one of its last leader epochs: it commits nothing before its journal has the
-  // epoch.
+  // unless other replicas are eligible (B31), or it appended that batch in one of its last leader epochs: it commits
+  // nothing before its journal has the epoch.
   const std::optional<cluster::PartitionState>& state = parts_.image->partition(name)->state;
   const bool cut_alone = partition->log()->end_offset() < recovered_end && state.has_value() &&
-                         state->isr == std::vector{parts_.surroundings->options->id} &&
+                         state->isr == std::vector{parts_.surroundings->options->id} && state->eligible.empty() &&
                          recovered_epoch.value() > state->leader_epoch.value() - (state->leader == kNoBroker ? 1 : 0);
   parts_.losses->OnOpened(*partition, std::max(high_watermark, cut_alone ? recovered_end : 0));
   return partition;

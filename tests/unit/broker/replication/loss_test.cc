@@ -253,6 +253,31 @@ TEST_F(LossTest, B32ASoleReplicaWhoseLastBatchHasACorruptLeaderEpoch) {
   EXPECT_EQ(Settled(), Lines{"short-log t-0 offsets 4 to 4"});
 }
 
+TEST_F(LossTest, B32ACorruptLastBatchOfASoleMemberIsNoLossWhileAnotherReplicaIsEligible) {
+  Create({1, 2});
+  brokers_.SetControllerAway(true);
+  brokers_.Crash(2);
+  const auto sent = brokers_.Send(std::string(1000, 'x'));
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.Replica(1)->log()->end_offset() == 6; }));
+  Kill(1);
+  const std::string last = "/data/t-0/00000000000000000003.log";
+  brokers_.disk(1).FlipBit(last, brokers_.disk(1).Contents(last).size() / 3 * 2 + 14, 0);
+  cluster::PartitionState state = brokers_.State().value_or(cluster::PartitionState());
+  state.isr = {BrokerId(1)};
+  state.alone_at = {state.leader_epoch, 6};
+  state.eligible = {{BrokerId(2), state.registrations.extract(BrokerId(2)).mapped().log_dir_id}};
+  SetState(state);
+  brokers_.Start(1);
+  brokers_.Start(2);
+  brokers_.Run(absl::Seconds(1));
+  ASSERT_EQ(brokers_.Replica(1)->log()->end_offset(), 5);
+  state = {.leader = BrokerId(2), .leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1), .isr = {BrokerId(2)}};
+  state.registrations = {{BrokerId(2), brokers_.at(2).registration}};
+  SetState(state);
+  EXPECT_EQ(Settled(), Lines{});
+  EXPECT_EQ(brokers_.State()->isr.size(), 2u);
+}
+
 TEST_F(LossTest, B32ABatchOfALeaderWhoseJournalLackedItsEpochIsNoLoss) {
   Create({1});
   for (const bool noticed : {false, true}) {
