@@ -45,11 +45,11 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
       follower_(std::make_unique<Follower>(this, &replica_log_, surroundings)),
       rewind_(std::make_unique<ReplicaRewind>(this, &replica_log_)),
       start_(std::make_unique<ReplicaStart>(this, &replica_log_, surroundings)) {
-  const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, surroundings->events);
   // A batch may reach the disk before the journal has its epoch, but not before the ensemble has.
   const cluster::PartitionInfo* const info = directory->image().partition(name_);
   const bool altered = info != nullptr && info->state.has_value() && directory->image().trusted(name_) &&
                        info->state->leader_epoch < replica_log_.log()->last_epoch();
+  const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, altered, surroundings->events);
   if (corrupt.has_value() && replica_log_.TruncateTo(*corrupt) && altered) replica_log_.log()->SetEndInDoubt(true);
   replica_log_.log()->SettleMarkers(replica_log_.high_watermark());
 }

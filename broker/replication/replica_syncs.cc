@@ -70,15 +70,15 @@ bool ReplicaSyncs::RequestCheckpoint() {
   return log->checkpoint_due();
 }
 
-std::optional<int64_t> FindUnknownEpoch(const Partition& partition, EventLog* events) {
+std::optional<int64_t> FindUnknownEpoch(const Partition& partition, bool altered, EventLog* events) {
   log::PartitionLog* const log = partition.log();
   const LeaderEpoch last = log->last_epoch();
   const LeaderEpoch known =
       partition.directory()->journal()->Latest({partition.topic_id(), partition.name().partition}).epoch;
   if (known == kNoEpoch || last <= known) return std::nullopt;
   const int64_t from = log->EndOfEpoch(LeaderEpoch(last.value() - 1)).end_offset;
-  // A checkpoint confirms the epoch, and so does a second batch.
-  if (from < log->synced_offset()) return std::nullopt;
+  // A second batch confirms the epoch. A checkpoint is weaker evidence: a recovery that finds other damage writes one.
+  if (from < log->synced_offset() && !altered) return std::nullopt;
   std::string batch;
   const absl::StatusOr<size_t> read = log->Read(from, log->end_offset(), 1, /*at_least_one=*/true, &batch);
   if (read.ok() && log->last_read_end() < log->end_offset()) return std::nullopt;

@@ -52,6 +52,7 @@ class ReplicaSyncs {
 };
 
 // After recovery: the offset of a last batch whose leader epoch this broker has never seen, which must be truncated.
-std::optional<int64_t> FindUnknownEpoch(const Partition& partition, EventLog* events);
+// `altered`: the ensemble has not seen that epoch either.
+std::optional<int64_t> FindUnknownEpoch(const Partition& partition, bool altered, EventLog* events);
 
 }  // namespace synod::broker::replication
