@@ -50,7 +50,7 @@ void LogState::Add(const BatchHeader& batch, int64_t now_ms, int64_t index_inter
     gaps = true;
     LoseOpenTransactions();
     AddDamage({std::max(batch.base_offset, start_offset), batch.next_offset()});
-    producers.Clear();  // their next sequence numbers are unknown
+    producers = ProducersAfter(batch, bytes);
   }
   producers.Append(batch, now_ms);
   if (TransactionTable::Concerns(batch)) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/log/batch_scanner.h"
+#include "broker/log/placeholder.h"
 #include "broker/log/read_error.h"
 #include "broker/log/shortage.h"
 #include "coordinator/base/log.h"
@@ -294,6 +295,14 @@ absl::Status RangeRepair::AddSegment(size_t i, const Patch& patch) {
 }
 
 // ---- giving records up ----
+
+// One for each leader epoch, so that the follower can verify the records if they turn up.
+std::string RangeRepair::PlaceholderFor(const OffsetRange& gap) const {
+  const LeaderEpoch epoch = std::max(state().epochs.At(gap.from), LeaderEpoch(0));
+  const int64_t epoch_end = state().epochs.EndOf(epoch, state().end_offset).end_offset;
+  return EncodePlaceholder(gap.from, epoch_end > gap.from ? std::min(gap.to, epoch_end) : gap.to, epoch,
+                           state().producers);
+}
 
 absl::StatusOr<GapFiller> RangeRepair::PlanFiller(const OffsetRange& gap) {
   SegmentList& segments = parts_.segments;

@@ -66,6 +66,8 @@ class RangeRepair {
   absl::Status OnFileMissing(int64_t offset);
   // Closes the file that holds `offset`, so that the next read sees the one that has its name now.
   void Reopen(int64_t offset);
+  // What a follower stores in place of a gap of this log.
+  std::string PlaceholderFor(const OffsetRange& gap) const;
   // For damage that an operator gives up. Errors as of Write.
   absl::StatusOr<GapFiller> PlanFiller(const OffsetRange& gap);
 

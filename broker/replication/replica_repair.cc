@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/features.h"
-#include "broker/log/placeholder.h"
+#include "broker/log/range_repair.h"
 #include "broker/protocol/peer_client.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/loss_reports.h"
@@ -238,11 +238,7 @@ std::string ReplicaRepair::PlaceholderAt(int64_t offset) const {
       !cluster::IsInForce(partition_.directory()->image(), cluster::kGapsFeature)) {
     return "";
   }
-  // One for each leader epoch, so that the follower can verify the records if they turn up.
-  const LeaderEpoch epoch = std::max(log().EpochAt(gap->range.from), LeaderEpoch(0));
-  const int64_t epoch_end = log().EndOfEpoch(epoch).end_offset;
-  return log::EncodePlaceholder(
-      gap->range.from, epoch_end > gap->range.from ? std::min(gap->range.to, epoch_end) : gap->range.to, epoch);
+  return log().repair().PlaceholderFor(gap->range);
 }
 
 void ReplicaRepair::Accept(const log::OffsetRange& range) {

@@ -10,6 +10,7 @@
 #include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/log/wal/wal_replay.h"
 #include "broker/model/record_batch.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_start.h"
@@ -253,7 +254,38 @@ TEST_F(ReplicaRepairTest, BitsThatFlipAfterTheCheckpointCostNoLaterRecord) {
   ExpectRepaired();
 }
 
+TEST_F(ReplicaRepairTest, ACorruptLastEpochIsFoundBesideOtherDamage) {
+  Write();
+  cluster_.Crash(3, sim::CrashKind::kKeepAll);
+  ASSERT_TRUE(log::ReplayWriteAheadLog(&cluster_.disk(3), "/data").ok());
+  Flip(3, 15, /*byte=*/14);
+  Remove(3, 3);
+  cluster_.Start(3);
+  ExpectRepaired();
+}
+
 // ---- B45 ----
+
+TEST_F(ReplicaRepairTest, AReplicaThatHasCopiedAGapRecognizesARetryOfItsBatch) {
+  const std::string batch = BatchBuilder({.producer_id = 7, .producer_epoch = 0, .base_sequence = 0})
+                                .Add("k", std::string(1000, 'x'), cluster_.clock.WallMillis())
+                                .Build();
+  ASSERT_EQ(Leader().Append(std::string(batch)).base_offset, 15);
+  Write();
+  for (const int32_t id : {2, 3}) Stop(id);
+  Flip(1, 15);
+  Meet(1, 15);
+  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(2), "/data/t-0").ok());
+  cluster_.Start(2);
+  cluster_.Run(absl::Seconds(15));
+  Restart(1);
+  cluster_.Run(absl::Seconds(15));
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(2));
+  EXPECT_EQ(Leader().Append(std::string(batch)).error, ErrorCode::kKafkaStorageError);
+  cluster_.Start(3);
+  cluster_.Run(absl::Seconds(15));
+  EXPECT_EQ(Leader().Append(std::string(batch)).base_offset, 15);
+}
 
 TEST_F(ReplicaRepairTest, ARecordThatNoReplicaHasCostsOnlyItself) {
   for (int32_t id = 1; id <= 3; ++id) Stop(id);
