@@ -255,10 +255,10 @@ TEST_F(ReplicaRepairTest, BitsThatFlipAfterTheCheckpointCostNoLaterRecord) {
 }
 
 TEST_F(ReplicaRepairTest, ACorruptLastEpochIsFoundBesideOtherDamage) {
-  Write();
+  for (int i = 0; i < 2; ++i) Write();
   cluster_.Crash(3, sim::CrashKind::kKeepAll);
   ASSERT_TRUE(log::ReplayWriteAheadLog(&cluster_.disk(3), "/data").ok());
-  Flip(3, 15, /*byte=*/14);
+  Flip(3, 16, /*byte=*/14);
   Remove(3, 3);
   cluster_.Start(3);
   ExpectRepaired();
