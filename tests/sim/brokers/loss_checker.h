@@ -44,6 +44,9 @@ class LossChecker {
   void ExpectVanished(const std::string& topic) { vanished_.insert(topic); }
   // An entry that names the partition; of this kind, unless that is empty.
   std::optional<broker::cluster::Loss> Find(const broker::TopicPartition& partition, const std::string& kind) const;
+  bool HasLed(const broker::TopicPartition& partition, broker::BrokerId id) const {
+    return leaders_.contains(partition) && leaders_.at(partition).contains(id);
+  }
 
  private:
   void SeeLeader(const broker::TopicPartition& partition, broker::BrokerId leader);

@@ -332,7 +332,10 @@ class LossRun {
       };
       if (std::ranges::none_of(holder.node()->replicas()->quarantined(), has_them))
         return absl::StrCat("broker ", id.value(), " has not set them aside (B28)");
-      if (!losses_.Find(partition, cluster::kTruncatedLoss).has_value())
+      // A leader that stopped gracefully lists nothing that it did not acknowledge itself, although its successor may
+      // have. Then another entry must name the loss.
+      const bool handed_over = losses_.HasLed(partition, id) && holder.counts().crashes == 0;
+      if (!losses_.Find(partition, handed_over ? "" : cluster::kTruncatedLoss).has_value())
         return absl::StrCat("broker ", id.value(), " does not report that it has set them aside (B32)");
     }
     return "";
