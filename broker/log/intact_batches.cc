@@ -73,7 +73,12 @@ class ResumeSearch {
         ++at;
         continue;
       }
-      if (!first.has_value() || !segments_.Follows(*batch, next)) first = BatchBoundary{from + at, batch->base_offset};
+      // Of two batches that do not fit together, either may have a wrong base offset.
+      if (!first.has_value()) {
+        first = BatchBoundary{from + at, batch->base_offset};
+      } else if (!segments_.Follows(*batch, next)) {
+        first.reset();
+      }
       next = batch->next_offset();
       at += batch->size_bytes();
     }

@@ -148,6 +148,21 @@ TEST_F(ReplicaRepairTest, ALowerBaseOffsetJustAfterACorruptBatchLeavesNoHole) {
   EXPECT_TRUE(cluster_.disk(2).Contents(SegmentOf(15)) == intact);
 }
 
+TEST_F(ReplicaRepairTest, ALowerBaseOffsetSoonAfterACorruptLengthReplacesNoIntactBatch) {
+  for (int i = 0; i < 3; ++i) {
+    const std::string value(500, static_cast<char>('a' + i));
+    ASSERT_EQ(Leader().Append(BatchBuilder().Add("k", value, 1).Build()).base_offset, 15 + i);
+  }
+  cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
+  const std::string intact = cluster_.disk(2).Contents(SegmentOf(15));
+  Flip(2, 15, /*byte=*/10);
+  cluster_.disk(2).FlipBit(SegmentOf(15), intact.size() / 3 * 2 + 7, 0);  // 17 becomes 16
+  Meet(2, 15);
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(cluster_.Replica(2)->log()->damaged_from(), -1);
+  EXPECT_TRUE(cluster_.disk(2).Contents(SegmentOf(15)) == intact);
+}
+
 TEST_F(ReplicaRepairTest, ItIsHeldBackWithTheComparisonOfLogs) {
   EXPECT_TRUE(cluster::SupportedFeatures().contains(cluster::kRepairFeature));
   EXPECT_FALSE(
