@@ -29,7 +29,7 @@ bool ReplicaSyncs::AwaitsJournal() const { return LastEpochIsUnsynced() && !part
 
 int64_t ReplicaSyncs::DurableOffset() const {
   const log::PartitionLog& log = *partition_->log();
-  // Just after a start, the journal has no synced entry, and recovery has already confirmed the last batch.
+  // Without an entry in the journal, recovery accepts any epoch.
   if (held_.empty() || !LastEpochIsUnsynced() || JournaledEpoch() == kNoEpoch) return log.synced_offset();
   const int64_t epoch_start = log.EndOfEpoch(LeaderEpoch(log.last_epoch().value() - 1)).end_offset;
   return std::min(log.synced_offset(), std::max(epoch_start, log.start_offset()));

@@ -73,6 +73,7 @@ class ReplicaJournal::File {
     SYNOD_ASSIGN_OR_RETURN(std::string text, log::ReadOrFail(file_.get()));
     allocated_ = text.size();
     end_ = text.find_last_not_of('\0') + 1;
+    SYNOD_RETURN_IF_ERROR(log::AsFatal(file_->Sync()));
     SYNOD_RETURN_IF_ERROR(SyncName());
     return text;
   }
@@ -142,8 +143,12 @@ absl::Status ReplicaJournal::Load() {
       slots_[key].latest = std::move(entry);
     }
   }
-  // An entry that was only loaded may not have reached the disk, and syncs of its log may wait for it.
-  for (const auto& [key, slot] : slots_) unsynced_.insert(key);
+  // The next start would truncate a batch of a later epoch, so the syncs of a log must know this one (B33). A leader
+  // waits until its entry is written again, because a failed sync may have left it in the page cache only (D12).
+  for (auto& [key, slot] : slots_) {
+    slot.synced.epoch = slot.latest.epoch;
+    unsynced_.insert(key);
+  }
   if (!unsynced_.empty()) FlushAfter(absl::ZeroDuration());
   if (damaged > 0) SLOG_WARN("{}: skipped {} torn or damaged lines", file_->path(), damaged);
   return absl::OkStatus();

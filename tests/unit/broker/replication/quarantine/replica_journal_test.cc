@@ -85,6 +85,15 @@ TEST_F(ReplicaJournalTest, K10ALoadedEntryBecomesSyncedWithoutATrustedState) {
   Sync();
 }
 
+// Otherwise a follower reports a batch of a later epoch before its first write to the journal has finished.
+TEST_F(ReplicaJournalTest, B33TheEpochOfALoadedEntryIsKnownAtOnceButLetsNobodyLead) {
+  Note(0, 5);
+  Sync();
+  Restart();
+  EXPECT_EQ(journal_->Synced({}).epoch, LeaderEpoch(5));
+  EXPECT_EQ(journal_->Synced({}).leader, kNoBroker);
+}
+
 TEST_F(ReplicaJournalTest, B12AShortageDelaysOnlyTheFirstWrite) {
   disk_.SetCapacity(disk_.used_bytes());
   Note(0, 1);
