@@ -105,8 +105,12 @@ void TransactionWorkload::Calm() {
 }
 
 void TransactionWorkload::TickAfterFaults() {
+  // A broker that was switched off keeps its transactions until its session expires.
+  const bool one_is_dead = std::ranges::any_of(*parts_.brokers, [this](const auto& each) {
+    return !each->powered() && parts_.below->Get(broker::cluster::BrokerPath(broker::BrokerId(each->id()))).has_value();
+  });
   // A single look also takes a write in progress for a disturbance.
-  unsettled_ticks_ = parts_.cluster->Unsettled().empty() ? 0 : unsettled_ticks_ + 1;
+  unsettled_ticks_ = !one_is_dead && parts_.cluster->Unsettled().empty() ? 0 : unsettled_ticks_ + 1;
   if (unsettled_ticks_ > 1) healthy_ = parts_.world->now() + kFaultsLinger;
   checker_.CheckDeadlines(healthy_, parts_.sweep_interval);
   const bool done = std::ranges::all_of(running_, [](const Running& each) { return each.latest->done(); });
