@@ -71,7 +71,8 @@ set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Hi
 set(not_repeated_thread "LogCrash.*" "WalCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*"
   "CompactionTest.D4CrashAtEveryStep*" "CorruptTruncation.*" "CorruptRead.*" "TransactionModelTest.*" "AbortedIndexTest.*"
-  "InstallingACompaction.*" "Pacing.*" "BatchValidatorTest.B15Decompression*" "MessageCodec.RandomBytes*")
+  "InstallingACompaction.*" "Pacing.*" "BatchValidatorTest.B15Decompression*" "MessageCodec.RandomBytes*"
+  "SnapshotEnvironment.AWriteOrInstallThatRunsOut*" "RocksDbSnapshot.AnInstallOfWhichACallFails*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
 
 # What the tests of a library need besides it.
