@@ -54,8 +54,7 @@ void RangeFetch::After(absl::Duration pause, void (RangeFetch::*step)()) {
 }
 
 bool RangeFetch::EndIfClosed() {
-  if (!partition_.retired() && partition_.directory()->is_open() && !replica_log_.dead() && replica_log_.Intact())
-    return false;
+  if (!partition_.retired() && partition_.directory()->is_open() && replica_log_.Intact()) return false;
   attempt_.reset();
   std::exchange(done_, nullptr)({.why = absl::UnavailableError("the replica is offline")});
   return true;

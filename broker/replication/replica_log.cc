@@ -72,7 +72,7 @@ absl::Status ReplicaLog::Verify(int64_t high_watermark) const {
 }
 
 bool ReplicaLog::Intact(int64_t high_watermark) {
-  if (broken() || dead_) return !broken();
+  if (broken() || dead_) return false;
   if (absl::Status status = Verify(high_watermark); !status.ok()) Break(std::move(status));
   return !broken();
 }

@@ -103,6 +103,22 @@ TEST_F(FailedDirectoryTest, B24EmptyLeftoverDoesNotPassForTheReplicaOfAReplacedD
   for (const int32_t id : {1, 2, 3}) EXPECT_EQ(cluster_.Log(id), cluster_.acknowledged) << id;
 }
 
+// A power failure could mix the sectors of both writes, and recovery would take that for corruption.
+TEST(LogDirectories, B23NothingOverwritesAFailedWriteWhileTheBrokerExits) {
+  ReplicaCluster cluster(1, 1);
+  int fatal = 0;
+  cluster.on_fatal = [&fatal](const absl::Status&) { ++fatal; };
+  cluster.CreateTopic("t", {1});
+  cluster.Run(absl::Seconds(1));
+  const auto append = [&cluster] { return cluster.Replica(1)->Append(BatchBuilder().Add("k", "v", 1).Build()).error; };
+  ASSERT_EQ(append(), ErrorCode::kNone);
+  cluster.Run(absl::Seconds(1));
+  cluster.disk(1).FailWrite(sim::Fault::kIo);
+  ASSERT_EQ(append(), ErrorCode::kKafkaStorageError);
+  ASSERT_EQ(fatal, 1);
+  EXPECT_EQ(append(), ErrorCode::kKafkaStorageError);
+}
+
 TEST(LogDirectories, B24EmptyLeftoverInTheLastDirectoryDoesNotPassForTheReplicaOfARemovedOne) {
   TwoDirectories cluster(3);
   for (const char* const topic : {"other", "t"}) cluster.Create(topic, {1, 2, 3});
