@@ -75,13 +75,19 @@ std::optional<int64_t> FindUnknownEpoch(const Partition& partition, bool altered
   const LeaderEpoch last = log->last_epoch();
   const LeaderEpoch known =
       partition.directory()->journal()->Latest({partition.topic_id(), partition.name().partition}).epoch;
-  if (known == kNoEpoch || last <= known) return std::nullopt;
-  const int64_t from = log->EndOfEpoch(LeaderEpoch(last.value() - 1)).end_offset;
-  // A second batch confirms the epoch. A checkpoint is weaker evidence: a recovery that finds other damage writes one.
-  if (from < log->synced_offset() && !altered) return std::nullopt;
-  std::string batch;
-  const absl::StatusOr<size_t> read = log->Read(from, log->end_offset(), 1, /*at_least_one=*/true, &batch);
-  if (read.ok() && log->last_read_end() < log->end_offset()) return std::nullopt;
+  if (known == kNoEpoch) return std::nullopt;
+  // The batch that becomes the last one is judged too. Otherwise it would be reported now, and cut by the next start.
+  int64_t from = log->end_offset();
+  for (LeaderEpoch epoch = last; epoch > known && from > log->start_offset(); epoch = log->EpochAt(from - 1)) {
+    const int64_t begin = log->EndOfEpoch(LeaderEpoch(epoch.value() - 1)).end_offset;
+    // A second batch confirms the epoch. A checkpoint is weaker evidence: a recovery that finds other damage writes
+    // one.
+    if (begin >= from || (begin < log->synced_offset() && !(altered && epoch == last))) break;
+    std::string batch;
+    if (log->Read(begin, from, 1, /*at_least_one=*/true, &batch).ok() && log->last_read_end() < from) break;
+    from = begin;
+  }
+  if (from == log->end_offset()) return std::nullopt;
   events->Add({partition.name().ToString(), "truncating the log (its last batch has an unknown leader epoch)",
                absl::StrCat("to offset ", from, "; the batch has leader epoch ", last.value(),
                             ", and the journal ends with ", known.value()),

@@ -124,5 +124,21 @@ TEST(UnjournaledEpoch, B33ASyncedBatchIsNotReportedBeforeTheJournalHasItsEpoch) 
   EXPECT_EQ(cluster.Replica(3)->own_offset(), 2);
 }
 
+TEST(UnjournaledEpoch, B33OneStartRemovesEveryBatchThatTheNextWouldRemove) {
+  ReplicaCluster cluster(1, 1);
+  cluster.CreateTopic("t", {1});
+  cluster.Run(absl::Seconds(1));
+  const auto first = cluster.Send("first");
+  ASSERT_TRUE(cluster.RunUntil([&] { return first->acknowledged(); }));
+  cluster.SetControllerAway(true);
+  for (const int32_t epoch : {1, 2})
+    ASSERT_TRUE(
+        cluster.Replica(1)->log()->AppendAsLeader(BatchBuilder().Add("k", "v", 1).Build(), LeaderEpoch(epoch), 1).ok());
+  cluster.Crash(1, sim::CrashKind::kKeepAll);
+  cluster.Start(1);
+  ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Replica(1) != nullptr; }));
+  EXPECT_EQ(cluster.Replica(1)->log()->end_offset(), 1);
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
