@@ -63,7 +63,7 @@ class ReplicaLog {
   bool broken() const { return !broken_.ok(); }
   // A disk error may have left the log halfway through a change.
   bool dead() const { return dead_; }
-  // Call before the log changes, or the high watermark moves to the given offset. False: it is broken().
+  // Call before the log changes, or the high watermark moves to the given offset. False: broken() or dead().
   bool Intact(int64_t high_watermark);
   bool Intact() { return Intact(high_watermark_); }
   // Takes the result of a change of the log, and returns whether it is OK. After a shortage the log is intact, and
