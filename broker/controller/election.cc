@@ -124,6 +124,15 @@ class Candidates {
   const ElectionRules& rules_;
 };
 
+// The replicas to be removed that a gap may be waiting for (B45). A broker names only one of its gaps, so any counts.
+std::vector<BrokerId> MayFillAGap(const PartitionInfo& partition, const Brokers& brokers) {
+  const auto has_gap = [&](BrokerId id) { return brokers.contains(id) && brokers.at(id).disks.gaps.replicas > 0; };
+  if (std::ranges::none_of(partition.replicas, has_gap)) return {};
+  std::vector<BrokerId> out_of_sync = partition.removing;
+  std::erase_if(out_of_sync, [&](BrokerId id) { return brokers.contains(id) && InSyncNow(partition, brokers.at(id)); });
+  return out_of_sync;
+}
+
 bool SameMembers(std::vector<BrokerId> a, std::vector<BrokerId> b) {
   std::sort(a.begin(), a.end());
   std::sort(b.begin(), b.end());
@@ -226,6 +235,11 @@ std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, 
   constexpr char kAdvice[] = "; bring them back, or reassign the partition to other brokers";
   if (!offline_new.empty()) return absl::StrCat("the new replicas ", ToString(offline_new), " are offline", kAdvice);
   if (copying) return "";
+  if (const std::vector<BrokerId> sources = MayFillAGap(partition, brokers); !sources.empty()) {
+    return absl::StrCat("the replicas ", ToString(sources),
+                        " would be removed, but may have records that the others have lost; bring them back, or see "
+                        "`synod topic accept-gaps`");
+  }
   if (!missing.empty() && partition.removing.size() > partition.adding.size())
     return absl::StrCat("it lowers the replication factor, and replicas ", ToString(missing), " are not in sync",
                         kAdvice);

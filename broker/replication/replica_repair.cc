@@ -238,6 +238,11 @@ std::string ReplicaRepair::PlaceholderAt(int64_t offset) const {
       !cluster::IsInForce(partition_.directory()->image(), cluster::kGapsFeature)) {
     return "";
   }
+  // A new replica that passes the gap completes a reassignment, unless the controller knows of the gap by then (B21).
+  const cluster::ClusterImage& image = partition_.directory()->image();
+  const cluster::PartitionInfo* const info = image.partition(partition_.name());
+  const cluster::BrokerInfo* const self = image.broker(surroundings_.options->id);
+  if (info != nullptr && !info->removing.empty() && (self == nullptr || self->disks.gaps.replicas == 0)) return "";
   return log().repair().PlaceholderFor(gap->range);
 }
 

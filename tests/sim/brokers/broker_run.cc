@@ -240,7 +240,13 @@ class Cluster {
     }
     Calm();
     const bool all_serve = outage_->AwaitProgress(kSettlePhase, /*with_writes=*/false);
-    if (random_.OneIn(all_serve ? 5 : 2)) {
+    // A damaged log may need the absent copy for its repair.
+    bool damaged = false;
+    for (const auto& each : brokers_) {
+      if (each->up())
+        each->node()->replicas()->ForEach([&](const auto* replica) { damaged |= !replica->log()->damage().empty(); });
+    }
+    if (random_.OneIn(all_serve ? 5 : 2) || damaged) {
       outage_->StartAbsent();
       return true;
     }

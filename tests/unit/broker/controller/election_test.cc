@@ -294,6 +294,17 @@ TEST_F(ElectionTest, B21RemovingAReplicaThatIsNotInSyncBeginsAnEpoch) {
   EXPECT_EQ(FinishReassignment(partition_, brokers_, {})->state->leader_epoch, LeaderEpoch(6));
 }
 
+TEST_F(ElectionTest, B21B45ReassignmentKeepsAnAbsentReplicaThatMayFillAGap) {
+  partition_.removing = {kK};
+  brokers_[kN].disks.gaps.replicas = 1;
+  EXPECT_TRUE(FinishReassignment(partition_, brokers_, {}).has_value());
+  KeepInSync({kN, kM});
+  brokers_.erase(kK);
+  EXPECT_EQ(FinishReassignment(partition_, brokers_, {}), std::nullopt);
+  brokers_[kN].disks.gaps = {};
+  EXPECT_TRUE(FinishReassignment(partition_, brokers_, {}).has_value());
+}
+
 TEST_F(ElectionTest, ReassignmentEndsWhenAllThatStayAreInSync) {
   partition_.replicas = {kK, kM, kN};  // the new ones, then who goes
   partition_.adding = {kK};
