@@ -12,6 +12,19 @@ namespace {
 
 constexpr absl::Duration kJournalPoll = absl::Milliseconds(1);
 
+// Whether the offsets [from, to) are proven to hold one batch, or nothing but damage.
+bool HasAtMostOneBatch(log::PartitionLog* log, int64_t from, int64_t to) {
+  std::string batch;
+  absl::Status read = log->Read(from, to, 1, /*at_least_one=*/true, &batch).status();
+  // Only a start that has found an unknown epoch waits here. The index and the batch may each be missing.
+  for (int loads = 0; absl::IsUnavailable(read) && loads < 4; ++loads) {
+    log->LoadMissing(0)();
+    read = log->Read(from, to, 1, /*at_least_one=*/true, &batch).status();
+  }
+  if (read.ok()) return log->last_read_end() >= to;
+  return absl::IsDataLoss(read) && log->SkipUnreadable(from) >= to;
+}
+
 }  // namespace
 
 LeaderEpoch ReplicaSyncs::JournaledEpoch() const {
@@ -83,8 +96,7 @@ std::optional<int64_t> FindUnknownEpoch(const Partition& partition, bool altered
     // A second batch confirms the epoch. A checkpoint is weaker evidence: a recovery that finds other damage writes
     // one.
     if (begin >= from || (begin < log->synced_offset() && !(altered && epoch == last))) break;
-    std::string batch;
-    if (log->Read(begin, from, 1, /*at_least_one=*/true, &batch).ok() && log->last_read_end() < from) break;
+    if (!HasAtMostOneBatch(log, begin, from)) break;
     from = begin;
   }
   if (from == log->end_offset()) return std::nullopt;

@@ -140,5 +140,23 @@ TEST(UnjournaledEpoch, B33OneStartRemovesEveryBatchThatTheNextWouldRemove) {
   EXPECT_EQ(cluster.Replica(1)->log()->end_offset(), 1);
 }
 
+TEST(UnjournaledEpoch, B33ACorruptFirstBatchDoesNotCostTheRestOfItsEpoch) {
+  ReplicaCluster cluster(1, 1);
+  cluster.CreateTopic("t", {1});
+  cluster.Run(absl::Seconds(1));
+  const auto first = cluster.Send("first");
+  ASSERT_TRUE(cluster.RunUntil([&] { return first->acknowledged(); }));
+  cluster.SetControllerAway(true);
+  log::PartitionLog& log = *cluster.Replica(1)->log();
+  const auto in_second_batch = static_cast<size_t>(log.size_bytes()) + kBatchHeaderBytes + 2;
+  for (int i = 0; i < 3; ++i)
+    ASSERT_TRUE(log.AppendAsLeader(BatchBuilder().Add("k", "v", 1).Build(), LeaderEpoch(1), 1).ok());
+  ASSERT_TRUE(log.CloseCleanly().ok());
+  cluster.disk(1).FlipBit("/data/t-0/00000000000000000000.log", in_second_batch, 0);
+  log.DistrustPageCache();
+  EventLog events(&cluster.clock, &cluster.loop);
+  EXPECT_EQ(FindUnknownEpoch(*cluster.Replica(1), /*altered=*/true, &events), std::nullopt);
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
