@@ -364,7 +364,7 @@ Segment& CompactionGroup::ReplaceIn(LogState* state) const {
   const auto end = first + std::ssize(segments);
   if (end == state->segments.end()) state->index = index;
   state->segments.erase(first + 1, end);
-  state->gaps = true;
+  state->gaps |= adds_gaps;
   state->RemoveDamage(repaired);
   return *first = merged;
 }

@@ -33,6 +33,7 @@ struct CompactionGroup {
   int64_t purged_offset = 0;  // after the last expired tombstone or marker that it lacks
   bool changed = false;       // else there is no file: the segment stays as it is
   OffsetRange repaired;       // it has another replica's batches for these offsets (B44)
+  bool adds_gaps = true;      // false for a repair whose batches have every offset
 
   int64_t from() const { return segments.front().base_offset; }
   // Lists `merged` in place of `segments`, and returns it there.

@@ -64,6 +64,7 @@ absl::Status SegmentDraft::Open(SegmentSplice splice, int64_t from) {
   splice_ = std::move(splice);
   contents_ = segments_.WatchContents();
   range_ = {from, from};
+  adds_gaps_ = false;
   purged_offset_ = 0;
   installed_ = false;
   state_ = State::kOpen;
@@ -80,6 +81,7 @@ absl::Status SegmentDraft::Add(const Patch& patch, int64_t purged_offset) {
   }
   splice_->Add(patch);
   range_.to = patch.range.to;
+  adds_gaps_ |= !patch.IsDense();
   purged_offset_ = std::max(purged_offset_, purged_offset);
   return absl::OkStatus();
 }
@@ -127,7 +129,8 @@ std::optional<SegmentDraft::Work> SegmentDraft::BeginInstall() {
                           .index = splice_->index(),
                           .purged_offset = purged_offset_,
                           .changed = true,
-                          .repaired = range_});
+                          .repaired = range_,
+                          .adds_gaps = adds_gaps_});
   const uint64_t rest = splice_->old().bytes - old_resumes_at_;
   std::vector<CopiedBytes> parts = {{0, splice_->kept_bytes(), 0},
                                     {old_resumes_at_, splice_->old().bytes, splice_->segment().bytes - rest}};

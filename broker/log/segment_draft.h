@@ -72,6 +72,7 @@ class SegmentDraft {
   std::optional<SegmentSplice> splice_;
   std::weak_ptr<const void> contents_;  // from SegmentList::WatchContents
   OffsetRange range_;
+  bool adds_gaps_ = false;
   int64_t purged_offset_ = 0;
   uint64_t old_resumes_at_ = 0;
 };

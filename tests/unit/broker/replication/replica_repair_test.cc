@@ -279,6 +279,20 @@ TEST_F(ReplicaRepairTest, ACorruptLastEpochIsFoundBesideOtherDamage) {
   ExpectRepaired();
 }
 
+// A log with gaps cannot tell a corrupt base offset from one that follows compaction.
+TEST_F(ReplicaRepairTest, ANewFileForASegmentDoesNotMarkTheLogAsHavingGaps) {
+  log::PartitionLog& log = *cluster_.Replica(3)->log();
+  cluster_.disk(3).BreakSector(SegmentOf(4), 1500);
+  std::string out;
+  ASSERT_FALSE(log.Read(4, 5, 4000, true, &out).ok());
+  ASSERT_TRUE(log.unreadable_segment().has_value());
+  cluster_.Replica(3)->CheckInSync();
+  cluster_.Run(absl::Seconds(60));
+  ASSERT_GT(cluster_.repair_bytes, 0u);
+  ExpectRepaired();
+  EXPECT_FALSE(cluster_.Replica(3)->log()->PlanCheck({.offset = 4})->gaps);
+}
+
 // ---- B45 ----
 
 TEST_F(ReplicaRepairTest, AReplicaThatHasCopiedAGapRecognizesARetryOfItsBatch) {
