@@ -124,15 +124,6 @@ class Candidates {
   const ElectionRules& rules_;
 };
 
-// The replicas to be removed that a gap may be waiting for (B45). A broker names only one of its gaps, so any counts.
-std::vector<BrokerId> MayFillAGap(const PartitionInfo& partition, const Brokers& brokers) {
-  const auto has_gap = [&](BrokerId id) { return brokers.contains(id) && brokers.at(id).disks.gaps.replicas > 0; };
-  if (std::ranges::none_of(partition.replicas, has_gap)) return {};
-  std::vector<BrokerId> out_of_sync = partition.removing;
-  std::erase_if(out_of_sync, [&](BrokerId id) { return brokers.contains(id) && InSyncNow(partition, brokers.at(id)); });
-  return out_of_sync;
-}
-
 bool SameMembers(std::vector<BrokerId> a, std::vector<BrokerId> b) {
   std::sort(a.begin(), a.end());
   std::sort(b.begin(), b.end());
@@ -214,6 +205,17 @@ std::optional<PartitionState> NextState(const PartitionInfo& partition, const Br
   return next;
 }
 
+// A broker names only one of its gaps, so a gap in any of its partitions counts.
+std::optional<std::string> GapObstacle(const PartitionInfo& partition, const Brokers& brokers,
+                                       std::vector<BrokerId> removed) {
+  const auto has_gap = [&](BrokerId id) { return brokers.contains(id) && brokers.at(id).disks.gaps.replicas > 0; };
+  std::erase_if(removed, [&](BrokerId id) { return brokers.contains(id) && InSyncNow(partition, brokers.at(id)); });
+  if (removed.empty() || std::ranges::none_of(partition.replicas, has_gap)) return std::nullopt;
+  return absl::StrCat("the replicas ", ToString(removed),
+                      " would be removed, but may have records that the others have lost; bring them back, or give "
+                      "the records up with `synod topic accept-gaps`. `synod health` names the partition");
+}
+
 std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, const Brokers& brokers,
                                                 const TopicSettings& settings) {
   std::vector<BrokerId> offline_new, missing, stopping;  // all of the target
@@ -235,11 +237,7 @@ std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, 
   constexpr char kAdvice[] = "; bring them back, or reassign the partition to other brokers";
   if (!offline_new.empty()) return absl::StrCat("the new replicas ", ToString(offline_new), " are offline", kAdvice);
   if (copying) return "";
-  if (const std::vector<BrokerId> sources = MayFillAGap(partition, brokers); !sources.empty()) {
-    return absl::StrCat("the replicas ", ToString(sources),
-                        " would be removed, but may have records that the others have lost; bring them back, or see "
-                        "`synod topic accept-gaps`");
-  }
+  if (std::optional<std::string> gap = GapObstacle(partition, brokers, partition.removing)) return gap;
   if (!missing.empty() && partition.removing.size() > partition.adding.size())
     return absl::StrCat("it lowers the replication factor, and replicas ", ToString(missing), " are not in sync",
                         kAdvice);

@@ -49,6 +49,10 @@ std::optional<cluster::PartitionState> FirstState(const cluster::PartitionInfo& 
 std::optional<cluster::PartitionState> NextState(const cluster::PartitionInfo& partition, const Brokers& brokers,
                                                  const ElectionRules& rules);
 
+// Why the replicas `removed` must stay assigned: one that is not in sync may fill a gap (B45). nullopt: they may go.
+std::optional<std::string> GapObstacle(const cluster::PartitionInfo& partition, const Brokers& brokers,
+                                       std::vector<BrokerId> removed);
+
 // Why a reassignment in progress cannot complete yet (B21), as a message for the operator. Empty: its new replicas are
 // still copying. nullopt: nothing holds it up. A replica that stays is waited for if the replication factor falls, as
 // in Kafka, and also if the partition needs it to reach min.insync.replicas.

@@ -34,10 +34,12 @@ bool IsMoving(const cluster::PartitionInfo& partition) {
   return !partition.adding.empty() || !partition.removing.empty();
 }
 
-// Cancelling or replacing a move drops its new replicas at once, and they may have the only copy of the latest records.
+// Cancelling or replacing a move drops its new replicas at once, and they may have the only copy of some records.
 EntryResult CheckCopyStays(const cluster::ClusterImage& image, const cluster::PartitionInfo& before,
                            const Replicas& after) {
   if (!before.state.has_value() || before.state->unused) return {};
+  if (auto gap = controller::GapObstacle(before, image.brokers(), Less(before.replicas, after)))
+    return {ErrorCode::kInvalidReplicaAssignment, *std::move(gap)};
   const Replicas dropped = Less(before.state->isr, Less(before.state->isr, Less(before.replicas, after)));
   Replicas kept = Less(before.state->isr, Less(before.state->isr, after));
   std::erase_if(kept, [&](BrokerId id) {  // those that are known to have lost their records

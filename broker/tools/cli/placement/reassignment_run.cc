@@ -395,7 +395,9 @@ std::string ReassignmentRun::WhySlow(const RunningMove& running) const {
   if (lagging.empty()) {
     std::vector<int32_t> missing = running.move.to;
     std::erase_if(missing, [&](int32_t id) { return IsLive(id) && HasBroker(state.in_sync, id); });
-    if (missing.empty()) return "all replicas are in sync, but the controller has not completed the move; see its log";
+    if (missing.empty())
+      return "the target replicas are in sync, but the controller has not completed the move; see `synod health` and "
+             "the controller's log";
     return absl::StrCat(
         "the move waits until min.insync.replicas of its target brokers are in sync; start or drain those that are not "
         "(",

@@ -98,6 +98,22 @@ TEST_F(ReassignmentTest, B21AMoveIsNeitherCancelledNorReplacedWhileOnlyItsNewRep
   EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kNone);
 }
 
+TEST_F(ReassignmentTest, B21B45AnAbsentNewReplicaThatMayFillAGapIsNotDropped) {
+  ASSERT_EQ(Move(0, {{3, 1}}), ErrorCode::kNone);
+  Unregister(3);
+  const auto report_gaps = [this](int32_t replicas) {
+    cluster::BrokerInfo info = *broker().image.broker(BrokerId(1));
+    info.disks.gaps = {.replicas = replicas, .partition = {"t", 0}, .from_offset = 1, .end_offset = 2};
+    Put(cluster::BrokerPath(BrokerId(1)), cluster::EncodeBroker(info, 0));
+    Settle();
+  };
+  report_gaps(1);
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kInvalidReplicaAssignment);
+  EXPECT_EQ(Move(0, {{1}}), ErrorCode::kInvalidReplicaAssignment);
+  report_gaps(0);
+  EXPECT_EQ(Move(0, std::nullopt), ErrorCode::kNone);
+}
+
 TEST_F(ReassignmentTest, Errors) {
   EXPECT_EQ(Move(0, {{1}}, "none"), ErrorCode::kUnknownTopicOrPartition);
   EXPECT_EQ(Move(2, {{1}}), ErrorCode::kUnknownTopicOrPartition);
