@@ -217,7 +217,9 @@ void AddGapWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
   AddHealthWarning(summary,
                    unheard.empty() ? absl::StrCat("See `synod topic accept-gaps ", topic, "`.")
                                    : absl::StrCat("Keep the disks of ", BrokerNames(unheard),
-                                                  ": the records are repaired from there."),
+                                                  ": the records are repaired from there. If those disks are lost, "
+                                                  "see `synod topic accept-gaps ",
+                                                  topic, "`."),
                    verdict);
   verdict->level = "critical";  // consumers stop there
 }
