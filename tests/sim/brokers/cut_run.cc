@@ -142,6 +142,13 @@ class CutRun {
     });
   }
 
+  bool LeadsWithoutEnsemble(const TopicPartition& partition) const {
+    if (without_ensemble_ == 0) return false;
+    const auto* const replica =
+        parts_.broker(BrokerId(without_ensemble_)).node()->replicas()->Find(partition.topic, partition.partition);
+    return replica != nullptr && replica->leadership() != nullptr;
+  }
+
   void Watch() {
     const auto states = judge_.states().states();
     std::map<TopicPartition, int64_t> ends;
@@ -151,6 +158,8 @@ class CutRun {
       const std::string name = partition.ToString();
       if (judge_.states().states().at(partition).leader != states.at(partition).leader)
         loop_.Fail("the leadership of " + name + " keeps moving (B50)");
+      if (LeadsWithoutEnsemble(partition) && states.at(partition).leader != BrokerId(without_ensemble_))
+        loop_.Fail("the replaced leader of " + name + " keeps its clients (B51)");
       if (!MustServe(partition)) continue;
       ++counts_["partitions that served under a lasting cut"];
       if (truth_.acknowledged_end(partition) <= ends[partition]) loop_.Fail(name + " takes no writes (B49, B50)");
