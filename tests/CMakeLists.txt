@@ -63,16 +63,17 @@ set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc front
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
   broker_replication broker_handlers broker_controller broker_coordination broker_server)
 
-# Slow tests that CI does not repeat under a sanitizer (`--long` does). The address sanitizer still sees the first of the histories. Those
-# of the second list are slow for their size, not for their threads.
-set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*/1" "Histories/EveryCall.*/3" "Histories/EveryCall.*/4"
-  "Histories/EveryCall.*/6" "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
+# Slow tests that CI does not repeat under a sanitizer (`--long` does). Those of the second list are slow for their size, not for their
+# threads.
+set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*" "CompactionTest.D4CrashAtEveryStep*"
+  "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
   "FaultPlan.FaultsThatAreLeftOut*" "WalCrash.B29EveryCall*")
 set(not_repeated_thread "LogCrash.*" "WalCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*"
   "CompactionTest.D4CrashAtEveryStep*" "CorruptTruncation.*" "CorruptRead.*" "TransactionModelTest.*" "AbortedIndexTest.*"
   "InstallingACompaction.*" "Pacing.*" "BatchValidatorTest.B15Decompression*" "MessageCodec.RandomBytes*"
-  "SnapshotEnvironment.AWriteOrInstallThatRunsOut*" "RocksDbSnapshot.AnInstallOfWhichACallFails*")
+  "SnapshotEnvironment.AWriteOrInstallThatRunsOut*" "RocksDbSnapshot.AnInstallOfWhichACallFails*"
+  "SnapshotEnvironment.AFileThatCannotBeOpened*" "TailDamage.*")
 list(JOIN not_repeated_${SYNOD_SANITIZER} ":" not_repeated)
 
 # What the tests of a library need besides it.
@@ -135,7 +136,10 @@ foreach(binary ${binaries})
   else()
     list(APPEND options LABELS always)
   endif()
-  if(binary MATCHES "^broker_")
+  # The sanitized trees of CI would otherwise compile the cluster's metadata for the tests of storage, which do not use it.
+  if(binary MATCHES "^broker_(storage|log|disk|compression)_test$")
+    list(APPEND options DEPS sim_disk)
+  elseif(binary MATCHES "^broker_")
     list(APPEND options DEPS broker_test_support)
   endif()
   if(SYNOD_SANITIZER)

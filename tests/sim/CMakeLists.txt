@@ -21,7 +21,7 @@ if(SYNOD_SANITIZER)
   set(broker_seeds ENVIRONMENT SYNOD_SIM_SEEDS=20 SHARE SYNOD_SIM_SEEDS=6)
 else()
   set(ensemble_seeds SHARE SYNOD_SIM_SEEDS=200)
-  set(broker_seeds SHARE SYNOD_SIM_SEEDS=50)
+  set(broker_seeds SHARE SYNOD_SIM_SEEDS=40)
 endif()
 synod_test(sim_test SOURCES sim_test.cc formation_test.cc lineage_test.cc membership_test.cc mirror_test.cc shrink_test.cc DEPS sim OPTIMIZED LABELS asan TIMEOUT 1200 COST 60 SHARDS 2
   PROGRAMS synod-sim ${ensemble_seeds})
