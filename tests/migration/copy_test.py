@@ -13,6 +13,7 @@ from tests.harness.hosts import DEADLINE_SECONDS, check, equal, eventually, main
 from tests.harness.wire import buffer
 from tests.harness.zookeepers import LATEST, SUPER, SUPER_SETTINGS, ZooKeeperEnsemble
 from tests.migration.trees import assert_same, connected, fill, picture
+from tests.support.supervise import ensure_supervised
 
 AS_SUPER = ["--auth", f"digest:{SUPER}"]
 # Each test has a subtree of its own in it.
@@ -107,6 +108,26 @@ def a_second_run_brings_the_copy_up_to_date(site):
         report = json.loads(copy(site, "/again", "--mirror", "--json").stdout)
         equal((report["deleted"], report["deleted_subtrees"]), (4, ["/again/gone", "/again/reborn/a", "/again/reborn/b"]))
         assert_same(copied(old, "/again"), copied(new, "/again"))
+
+
+def counters_of_keeper_continue_from_an_upper_bound(site):
+    """A Keeper that was converted from ZooKeeper has counters as high as their cversions. This source only has Keeper's znodes."""
+    with both(site) as (old, new):
+        old.create("/converted/blocks", makepath=True)
+        for _ in range(10):
+            old.delete(old.create("/converted/blocks/n", sequence=True))
+        create_all(old, "/keeper/api_version", "/keeper/feature_flags")
+        try:
+            for _ in range(2):
+                said(copy(site, "/converted", "--mirror").stderr, "a safe upper bound")
+        finally:
+            old.delete("/keeper", recursive=True)
+        equal(new.create("/converted/blocks/n", sequence=True), "/converted/blocks/n0000000020")
+
+        # Synod answers reads of /keeper, but its counters follow ZooKeeper's rule.
+        done = copy(site, "/converted", "--into", "/twice", source=site.connect_string())
+        check("upper bound" not in done.stderr, done.stderr)
+        equal(next_number(new.exists("/twice/blocks")), 21)
 
 
 def keep_completes_an_interrupted_copy(site):
@@ -252,9 +273,11 @@ def the_export_mirrors_and_raises_counters(site):
 
 
 if __name__ == "__main__":
+    ensure_supervised()  # before ZooKeeper starts, or it would outlive the test
     with tempfile.TemporaryDirectory() as directory, ZooKeeperEnsemble(directory, ids=(1,)) as zookeeper:
         zookeeper.start()
         sys.exit(main("copy", [
             versions_times_counters_and_quotas_are_kept, a_second_run_brings_the_copy_up_to_date, keep_completes_an_interrupted_copy,
+            counters_of_keeper_continue_from_an_upper_bound,
             large_counters_and_zxids_go_on, without_admin_an_import_warns_and_a_mirror_fails, an_import_warns_while_a_server_is_down,
             mirror_deletes_only_what_it_may, mirror_needs_a_whole_export_file, the_export_mirrors_and_raises_counters]))

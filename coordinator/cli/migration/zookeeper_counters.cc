@@ -22,12 +22,17 @@ constexpr size_t kZooKeeperCounterWarningsMax = 10;
 
 }  // namespace
 
-int64_t AskLastZxid(const std::string& address, absl::Duration timeout) {
+std::string AskSrvr(const std::string& address, absl::Duration timeout) {
   const client::WaitLimit limit{client::MonotonicNow() + timeout};
   const auto connection = client::ConnectSocket(address, limit);
-  if (!connection.ok() || !client::SendAll(connection->get(), "srvr", limit)) return 0;
+  if (!connection.ok() || !client::SendAll(connection->get(), "srvr", limit)) return "";
   std::string text;
   client::ReceiveAll(connection->get(), 4096, &text, limit);  // the server closes the connection before that
+  return text;
+}
+
+int64_t AskLastZxid(const std::string& address, absl::Duration timeout) {
+  const std::string text = AskSrvr(address, timeout);
   constexpr std::string_view kLabel = "\nZxid: 0x";
   const size_t at = text.find(kLabel);
   int64_t zxid = 0;

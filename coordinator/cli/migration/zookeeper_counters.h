@@ -12,7 +12,9 @@
 
 namespace synod::cli {
 
-// The last zxid of the server at host:port, by the four-letter word `srvr`. 0 if it does not tell.
+// What the server at host:port answers to the four-letter word `srvr`; empty if it does not.
+std::string AskSrvr(const std::string& address, absl::Duration timeout);
+// The last zxid in that answer, or 0.
 int64_t AskLastZxid(const std::string& address, absl::Duration timeout);
 
 // Raises the sequence counter of each path to at least its number, by creating and deleting a child, up to a million

@@ -14,6 +14,7 @@
 #include "coordinator/cli/migration/import_quotas.h"
 #include "coordinator/cli/migration/node_writer.h"
 #include "coordinator/cli/migration/pruner.h"
+#include "coordinator/cli/migration/source_counters.h"
 #include "coordinator/cli/migration/znode_tally.h"
 #include "coordinator/cli/migration/zookeeper_counters.h"
 #include "coordinator/cli/migration/zookeeper_peer.h"
@@ -55,18 +56,11 @@ bool SameVersionsAndTimes(const client::Stat& a, const client::Stat& b) {
   return SameVersions(a, b) && a.ctime_ms == b.ctime_ms && a.mtime_ms == b.mtime_ms;
 }
 
-std::string WhyStatWasRefused(const client::Stat& stat, const client::Error& refusal) {
+std::string WhyStatWasRefused(const client::Stat& stat, uint32_t next_sequence, const client::Error& refusal) {
   if (refusal.code != client::ErrorCode::kNoAuth) return refusal.ToString();
-  if (std::max<int64_t>({stat.version, stat.aversion, NextSequenceOf(stat)}) <= kImportedSequenceMax)
+  if (std::max<int64_t>({stat.version, stat.aversion, next_sequence}) <= kImportedSequenceMax)
     return "it needs ADMIN permission on the znode";
   return absl::StrCat("a version or counter above ", Grouped(kImportedSequenceMax), " needs the super user");
-}
-
-// ClickHouse Keeper describes itself in /keeper, which no transaction has created. Any other /keeper is a user's.
-bool IsKeepersOwn(const PeerNode& node) {
-  if (node.path != "/keeper" || node.missing) return false;
-  const auto has = [&](const char* name) { return std::count(node.children.begin(), node.children.end(), name) > 0; };
-  return node.stat.czxid == 0 || (has("api_version") && has("feature_flags"));
 }
 
 // Reads the source twice. The first walk writes data and ACLs. The second sets versions, times and counters, which
@@ -74,12 +68,13 @@ bool IsKeepersOwn(const PeerNode& node) {
 class ZooKeeperImporter {
  public:
   ZooKeeperImporter(Environment& env, const ZooKeeperImportOptions& o, std::string into, client::BlockingClient& client,
-                    ZooKeeperPeer& source)
+                    ZooKeeperPeer& source, SourceCounters source_counters)
       : env_(env),
         o_(o),
         into_(std::move(into)),
         client_(client),
         source_(source),
+        source_counters_(source_counters),
         writer_(&client, o.on_existing),
         counters_(env, client) {
     counters_.LimitStepsPerZnode();
@@ -129,6 +124,7 @@ class ZooKeeperImporter {
   const std::string into_;
   client::BlockingClient& client_;
   ZooKeeperPeer& source_;
+  const SourceCounters source_counters_;
   Interrupts interrupts_;
   std::unique_ptr<Progress> progress_;
   NodeWriter writer_;
@@ -243,7 +239,7 @@ int ZooKeeperImporter::Copy(std::vector<PeerNode>& nodes) {
                                     "the super user or an identity that has ADMIN permission on it"));
   }
   if (pruner_.has_value()) {
-    for (const PeerNode& node : nodes) pruner_->Keep(Target(node.path), NextSequenceOf(node.stat));
+    for (const PeerNode& node : nodes) pruner_->Keep(Target(node.path), source_counters_.NextOf(node.stat));
     if (const int code = pruner_->CheckSource(client_); code != kExitOk) return code;
   }
   if (const int code = PassZxid(); code != kExitOk) return code;
@@ -297,7 +293,7 @@ bool ZooKeeperImporter::TakesStat(const PeerNode& from, const TargetNode& to) co
 }
 
 std::optional<ImportedStat> ZooKeeperImporter::StatToSet(const PeerNode& from, const TargetNode& to) const {
-  const uint32_t theirs = NextSequenceOf(from.stat), ours = NextSequenceOf(to.stat);
+  const uint32_t theirs = source_counters_.NextOf(from.stat), ours = NextSequenceOf(to.stat);
   if (!TakesStat(from, to)) {
     // RaiseCounters moves the counter, unless it is too high for that.
     if (o_.keep_version || to.error != client::ErrorCode::kOk || theirs <= std::max(ours, kImportedSequenceMax))
@@ -353,8 +349,8 @@ void ZooKeeperImporter::Compare(const PeerNode& from, const TargetNode& to, bool
     return Differs(target, "not readable in Synod; use --auth with an identity that has READ permission");
   if (to.stat.ephemeral_owner != 0) return Differs(target, "it is ephemeral in Synod");
   // Not the cversion: that also counts the ephemeral children, which are left out, as deleted.
-  if (const uint32_t next = NextSequenceOf(from.stat); next > NextSequenceOf(to.stat))
-    counters_.Add(target, next, /*is_root=*/true);
+  const uint32_t next = source_counters_.NextOf(from.stat);
+  if (next > NextSequenceOf(to.stat)) counters_.Add(target, next, /*is_root=*/true);
   // The root's own data and ACL stay as they are here, unless they were asked for.
   if (from.path == "/" && !sets() && !takes_stat) return;
   if (to.data != from.data) return Differs(target, "its data differs");
@@ -363,7 +359,7 @@ void ZooKeeperImporter::Compare(const PeerNode& from, const TargetNode& to, bool
   if (!takes_stat) {
     if (!SameVersions(from.stat, to.stat)) kept_versions_.Add(target);
   } else if (!refusal.ok() && refusal.code != client::ErrorCode::kBadVersion) {
-    stat_refused_.Add(absl::StrCat(target, ": ", WhyStatWasRefused(from.stat, refusal)));
+    stat_refused_.Add(absl::StrCat(target, ": ", WhyStatWasRefused(from.stat, next, refusal)));
   } else {
     Differs(target, "its versions or times differ");
   }
@@ -439,6 +435,8 @@ int ZooKeeperImporter::Report() {
   if (writer_.created() > 0)
     env_.Notice("container and TTL znodes, which ZooKeeper does not reveal, became persistent");
   if (keeper_left_out_) env_.Notice("/keeper was not copied, because it describes ClickHouse Keeper itself");
+  if (!source_counters_.exact())
+    env_.Notice("ClickHouse Keeper does not reveal its sequence counters, so each continues from a safe upper bound");
   for (const std::string& warning : warnings) env_.Notice("warning: " + warning);
   for (const std::string& line : differences_) env_.Notice(line);
   int code = pruner_.has_value() ? pruner_->Verdict() : kExitOk;
@@ -488,9 +486,11 @@ int ImportFromZooKeeper(Environment& env, const ZooKeeperImportOptions& o) {
   if (o.mirror && IsInSystemSubtree(env.Chroot(), into)) return env.UsageError(kMirrorInSystemSubtree);
   auto source = ZooKeeperPeer::Connect(o.hosts, o.auth, env.settings.timeout);
   if (!source.ok()) return env.Fail(source.status());
+  const auto counters = SourceCounters::Detect(o.hosts, o.auth, env.settings.timeout);
+  if (!counters.ok()) return env.Fail(counters.status());
   client::BlockingClient* client = env.Session();
   if (client == nullptr) return kExitUsage;
-  return ZooKeeperImporter(env, o, std::move(into), *client, **source).Run();
+  return ZooKeeperImporter(env, o, std::move(into), *client, **source, *counters).Run();
 }
 
 }  // namespace synod::cli
