@@ -1,11 +1,14 @@
 """L14, L15: what kazoo sees at a limit on watches, ephemeral znodes or connections, and when the memory for watches runs short."""
 import contextlib
+import os
+import subprocess
 import sys
 
 import pytest
 from kazoo.client import KazooClient
 from kazoo.exceptions import SystemZookeeperError
 
+from tests import BIN
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.pytest_suite import run_pytest
 
@@ -67,6 +70,21 @@ def test_only_the_excess_connection_is_closed(site):
         assert "overloaded or at a limit" in refusal and "no quorum" not in refusal
         assert admitted.exists("/") is not None
     eventually(server.serves, "a connection is admitted again")
+
+
+def test_limits_that_are_probably_mistakes_are_not_set_silently(site):
+    server, = site.start_ensemble(1)
+    for spelling in ("x509:CN=the app, O=A\\, B", "x509:CN = the app, O = A\\, B"):
+        assert '"x509:CN=the app,O=A\\, B"' in site.synod("limit", "set", spelling, "--watches", "1", admin=True, code=2).stderr
+    site.synod("limit", "set", "x509:CN=the app,O=A\\, B", "--watches", "1", admin=True)
+
+    keyboard, terminal = os.openpty()
+    with open(keyboard, "w") as keys, open(terminal) as stdin:
+        print("n", file=keys, flush=True)
+        asked = subprocess.run([BIN / "synod", "--servers", server.address, "limit", "set", "default", "--connections", "0"],
+                               stdin=stdin, capture_output=True, text=True, timeout=30, check=False)
+    assert asked.returncode == 1 and "Lock out all clients" in asked.stderr and "no limit was changed" in asked.stderr
+    assert "refuses every new session" in site.synod("limit", "set", "default", "--connections", "0", admin=True).stderr
 
 
 def test_a_leak_of_watches_refuses_only_its_session(site):

@@ -1,4 +1,5 @@
 // limit set, limit list, limit delete.
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <ostream>
@@ -136,7 +137,29 @@ int ChangeTenantLimits(Environment& env, const v1::SetLimitsRequest& request) {
   return kExitOk;
 }
 
+// keytool and openssl put blanks around the separators of a certificate's subject. No client's identity has them.
+std::string WithoutSeparatorBlanks(std::string_view subject) {
+  std::string compact;
+  size_t kept = 0;  // the end of what is not a blank that a separator would remove
+  bool after_separator = true;
+  for (size_t i = 0; i < subject.size(); ++i) {
+    const char c = subject[i];
+    if (c == ' ' && after_separator) continue;
+    after_separator = c == ',' || c == '+' || c == '=';
+    if (after_separator) compact.resize(kept);
+    compact += c;
+    if (c == '\\' && i + 1 < subject.size()) compact += subject[++i];
+    if (c != ' ') kept = compact.size();
+  }
+  return compact;
+}
+
 int SetTenantLimits(Environment& env, const LimitOptions& options) {
+  if (const std::string compact = WithoutSeparatorBlanks(options.subject);
+      options.subject.starts_with("x509:") && compact != options.subject) {
+    return env.UsageError(absl::StrCat("no certificate has the subject \"", options.subject,
+                                       "\"; write it as `synod whoami` prints it: \"", compact, "\""));
+  }
   v1::SetLimitsRequest request;
   request.set_subject(options.subject);
   for (const access::Resource resource : access::kResources) {
@@ -147,6 +170,16 @@ int SetTenantLimits(Environment& env, const LimitOptions& options) {
   }
   if (request.changes().empty())
     return env.UsageError("limit set needs one of --requests, --write-bytes, --watches, --ephemerals, --connections");
+  const bool locks_out = std::ranges::any_of(request.changes(), [](const v1::SetLimitsRequest::Change& change) {
+    return access::ParseResource(change.resource()) == access::Resource::kConnections && change.has_limit() &&
+           change.limit() == 0;
+  });
+  if (locks_out) {
+    env.Notice("unlike maxClientCnxns=0, --connections 0 refuses every new session; `none` removes the limit");
+    const bool asks = options.subject == "default" && env.io.in_is_terminal;
+    if (asks && !env.Confirm("Lock out all clients that have no limit of their own?"))
+      return env.Refuse("no limit was changed");
+  }
   return ChangeTenantLimits(env, request);
 }
 
