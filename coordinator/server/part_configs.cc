@@ -50,6 +50,7 @@ node::NodeConfig NodeConfigOf(const ServerConfig& config, const consensus::Ident
   out.snapshot_bytes_may_grow = !config.snapshot_bytes_set;
   out.snapshot_records_may_grow = !config.snapshot_records_set;
   out.memory_limit_bytes = config.memory_limit_bytes;
+  out.follower_log_bytes = std::max(out.follower_log_bytes, 16 * config.log_retain_bytes);
   return out;
 }
 

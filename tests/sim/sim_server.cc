@@ -248,6 +248,7 @@ void SimServer::Build() {
   parts.transport = std::make_unique<SimTransport>(network_, parts.loop.get());
   node::NodeConfig config = options_.node;
   config.core.self = parts.directory->identity();
+  config.follower_log_bytes = 16 * options_.retain_bytes;
   node::NodeStart start;
   start.ensemble = parts.directory->ensemble();
   start.empty = start.ensemble.value() == 0;

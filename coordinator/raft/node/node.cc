@@ -459,6 +459,7 @@ NodeStatus Node::Status() const {
   status.configuration = core_->configuration();
   status.connected = member_.ConnectedPeers();
   status.diverged_peers = history_->DivergedPeers();
+  status.outrun_peers = retention_.Outrun(status.core);
   return status;
 }
 

@@ -26,6 +26,7 @@
 #include "coordinator/raft/node/event_log.h"
 #include "coordinator/raft/node/formation.h"
 #include "coordinator/raft/node/leader_placement.h"
+#include "coordinator/raft/node/log_retention.h"
 #include "coordinator/raft/node/log_writer.h"
 #include "coordinator/raft/node/peer_table.h"
 #include "coordinator/raft/node/proposer.h"
@@ -63,6 +64,7 @@ struct NodeConfig {
   FormationGuards formation_guards;
   uint64_t unload_from_bytes = 64 << 20;  // a state of this size is unloaded before a snapshot is received (D9)
   LeaderPlacement::Options placement;
+  uint64_t follower_log_bytes = 1 << 30;  // the log is kept for followers up to this plus the size of the state (D7)
 };
 
 // What the layers above hear from the node, on the loop.
@@ -150,6 +152,7 @@ struct NodeStatus {
   std::string refusal;                   // why this server serves no clients; empty: it does
   bool diverged = false;                 // fenced, because its history is not its leader's (D15)
   std::vector<ServerId> diverged_peers;  // connected ones with another history, or fenced for that; ascending
+  std::vector<ServerId> outrun_peers;    // see LogRetention::Outrun
 };
 
 // Wires the parts together and fixes the order of their effects. Invariants: the core exists exactly when an ensemble
@@ -287,6 +290,7 @@ class Node final : public interfaces::TransportListener {
   DigestExchange digests_;
   RosterDriver roster_;
   LeaderPlacement placement_;
+  LogRetention retention_;
 
   std::vector<consensus::Entry> held_;  // committed while a snapshot goes live, to be applied behind it
   bool was_leader_ = false;             // at the last role change

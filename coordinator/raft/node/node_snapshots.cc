@@ -41,9 +41,18 @@ void Node::OnSnapshotDurable() {
 }
 
 void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
-  absl::StatusOr<LogIndex> first =
-      deps_.log->CompactTo({snapshot.term, snapshot.index}, sender_.KeepFrom().value_or(snapshot.index + 1));
-  if (Durable(first.status()) && first->value() > 1) core_->Compacted(*first - 1);
+  // A follower that is faster than the writes misses less than the size of the state during a transfer.
+  const uint64_t limit = config_.follower_log_bytes + deps_.state_machine->memory_bytes();
+  const LogIndex keep_from = retention_.KeepFrom({.core = core_->Status(),
+                                                  .connected = member_.ConnectedPeers(),
+                                                  .transfers = sender_.Transfers(),
+                                                  .snapshot = snapshot.index,
+                                                  .limit_bytes = limit,
+                                                  .disk_low = DiskLow()});
+  absl::StatusOr<LogIndex> first = deps_.log->CompactTo({snapshot.term, snapshot.index}, keep_from);
+  if (!Durable(first.status())) return;
+  retention_.OnCompacted(*first, deps_.log->bytes_on_disk());
+  if (first->value() > 1) core_->Compacted(*first - 1);
 }
 
 SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {

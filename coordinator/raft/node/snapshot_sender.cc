@@ -155,13 +155,10 @@ void SnapshotSender::End(ServerId peer, const char* failure) {
   if (for_core) deps_.ended(peer, ok);
 }
 
-std::optional<LogIndex> SnapshotSender::KeepFrom() const {
-  std::optional<LogIndex> keep;
-  for (const auto& [peer, transfer] : transfers_) {
-    LogIndex needed = transfer.reader->meta().index + 1;
-    if (!keep || needed < *keep) keep = needed;
-  }
-  return keep;
+std::map<ServerId, LogIndex> SnapshotSender::Transfers() const {
+  std::map<ServerId, LogIndex> indexes;
+  for (const auto& [peer, transfer] : transfers_) indexes[peer] = transfer.reader->meta().index;
+  return indexes;
 }
 
 }  // namespace synod::node

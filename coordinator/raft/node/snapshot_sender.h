@@ -42,8 +42,8 @@ class SnapshotSender {
   // The transfer is kept for a while, to be resumed.
   void OnPeerDown(ServerId peer);
   void Tick(absl::Duration now);
-  // The log must keep everything from here on for the transfers in progress; nullopt: they need nothing.
-  std::optional<LogIndex> KeepFrom() const;
+  // The index of the snapshot that each peer is receiving.
+  std::map<ServerId, LogIndex> Transfers() const;
   // Of the transfer to `peer`; 0 if there is none.
   uint64_t ChunksAcknowledged(ServerId peer) const {
     const auto found = transfers_.find(peer);

@@ -219,6 +219,19 @@ Finding CheckSlowDisks(const EnsembleView& view) {
   return std::nullopt;
 }
 
+// D7
+Finding CheckOutrunFollowers(const EnsembleView& view) {
+  const Ids ids = ServersWhere(view, [&view](const ServerView& s) {
+    return s.state != nullptr && absl::c_linear_search(view.best->outrun_peers(), s.id);
+  });
+  if (ids.empty()) return std::nullopt;
+  return HealthOf(
+      "warning", absl::StrCat(Subject(ids), " too slow to catch up before the leader deletes the missing log entries."),
+      absl::StrCat("Check the network and the disk of ", Named(ids),
+                   ", reduce the writes, or raise logRetainMb on all servers. See "
+                   "docs/troubleshooting.md#a-coordinator-does-not-catch-up."));
+}
+
 // A voter that some servers are connected to and others are not is running, so the network is at fault.
 Finding CheckLinks(const EnsembleView& view) {
   for (const ServerView& other : view.servers) {
@@ -329,8 +342,8 @@ Finding CheckClocks(const EnsembleView& view) {
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
   for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckLinks,
-                           CheckServersUp, CheckDisks, CheckSlowDisks, CheckSharedResources, CheckMembershipChange,
-                           CheckFollowers, CheckMigration, CheckClocks}) {
+                           CheckOutrunFollowers, CheckServersUp, CheckDisks, CheckSlowDisks, CheckSharedResources,
+                           CheckMembershipChange, CheckFollowers, CheckMigration, CheckClocks}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
   if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");

@@ -174,6 +174,7 @@ v1::PeerState LocalState(const InspectorDependencies& deps, absl::Duration leade
   state.set_superseded(status.superseded);
   state.set_diverged(status.diverged);
   for (const ServerId peer : status.diverged_peers) state.add_diverged_peers(ServerNumber(peer));
+  for (const ServerId peer : status.outrun_peers) state.add_outrun_peers(ServerNumber(peer));
   if (deps.losses != nullptr) AddLosses(deps, status.server, &state);
   state.set_waiting_to_serve(status.waiting_to_serve);
   state.set_membership_changing(status.roster_changing);

@@ -114,9 +114,10 @@ struct ServerStatus {
   absl::Duration fence_wait_remaining;  // K6
   uint32_t state_machine_version = 0;
   uint64_t damaged_records = 0;
-  uint32_t slow_sync_ms = 0;     // see node::NodeStatus
-  bool writes_stopped = false;   // D13
-  bool refusing_growth = false;  // L11
+  uint32_t slow_sync_ms = 0;           // see node::NodeStatus
+  std::vector<ServerId> outrun_peers;  // likewise
+  bool writes_stopped = false;         // D13
+  bool refusing_growth = false;        // L11
   // Without a quorum for so long that clients that accept it are served (16.1 of the protocol sheet). Neither this nor
   // `ready`: not serving.
   bool read_only = false;

@@ -88,6 +88,7 @@ ServerStatus StatusReporter::Status() const {
   out.diverged = status.diverged;
   out.unloaded = !state.loaded();
   out.diverged_peers = status.diverged_peers;
+  out.outrun_peers = status.outrun_peers;
   out.waiting_to_serve = deps_.founding.closed();
   out.fence_wait_remaining = deps_.founding.Remaining(deps_.clock.Monotonic());
   out.state_machine_version = state.version_in_force();

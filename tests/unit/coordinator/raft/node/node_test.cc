@@ -177,6 +177,17 @@ TEST_F(NodeTest, ASnapshotThatFindsTheDiskFullIsWrittenOnceThereIsRoom) {
   EXPECT_EQ(snapshots_.writes.size(), 3u);
 }
 
+TEST_F(NodeTest, D7ASnapshotKeepsTheLogForAConnectedFollowerThatIsBehind) {
+  Up(2);
+  Up(3);
+  Lead();  // server 3 acknowledges nothing
+  node_->TakeSnapshot([](const absl::StatusOr<uint64_t>& records) { EXPECT_TRUE(records.ok()); });
+  ASSERT_EQ(snapshots_.writes.size(), 1u);
+  snapshots_.writes[0](absl::OkStatus());
+  ASSERT_GE(node_->Status().snapshot_index, LogIndex(1));
+  EXPECT_EQ(log_.kept_from, LogIndex(1));
+}
+
 // D7, R18 (etcd#18055)
 TEST_F(NodeTest, ASnapshotAskedForWhileOneIsWrittenIsRefusedAndHarmsNeither) {
   Up(2);

@@ -43,7 +43,10 @@ class ToyLog final : public interfaces::LogStorage {
     ++marks;
     return absl::OkStatus();
   }
-  absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd, LogIndex) override { return LogIndex(1); }
+  absl::StatusOr<LogIndex> CompactTo(consensus::LogEnd, LogIndex keep_from) override {
+    kept_from = keep_from;
+    return LogIndex(1);
+  }
   absl::Status ResetTo(LogIndex, Term) override { return absl::OkStatus(); }
   absl::Status Repair(const consensus::Entry& entry, Term) override {
     if (entries.at(entry.index.value() - 1).term != entry.term)
@@ -68,7 +71,8 @@ class ToyLog final : public interfaces::LogStorage {
   uint64_t bytes_on_disk() const override { return 0; }
 
   std::vector<consensus::Entry> entries;
-  LogIndex rotten;  // no read can begin there
+  LogIndex rotten;     // no read can begin there
+  LogIndex kept_from;  // by the last compaction
   int repairs = 0;
   int marks = 0;
   uint64_t cut_counter = 0;

@@ -92,6 +92,7 @@ TEST(Health, NamesTheWorstProblem) {
     r.of(3).mutable_members(1)->set_connected(false);
   });
   expect(3, "warning +1 The log syncs of server 2 take 150 ms", [](Reports& r) { r.of(2).set_slow_sync_ms(150); });
+  expect(3, "warning +1 Server 2 is too slow to catch up", [](Reports& r) { r.of(1).add_outrun_peers(2); });
   expect(3, "warning +1 Server 2 is catching up", [](Reports& r) { r.of(2).set_commit_index(5000); });
   expect(3, "warning +1 Server 2 is low on disk", [](Reports& r) { r.of(2).set_disk_low(true); });
   expect(3, "warning +1 Server 2 has damaged", [](Reports& r) { r.of(2).set_damaged_records(1); });
