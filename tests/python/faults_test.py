@@ -189,5 +189,20 @@ def test_a_holder_that_was_paused_past_its_session_knows_at_once(site):  # noqa:
     assert holder.returncode == 0
 
 
+def test_locks_and_elections_work_on_new_paths_at_the_memory_limit(site):  # noqa: F811
+    [server] = site.start_ensemble(1, {"memoryLimitMb": 16})
+    with synod.Client(server.address) as client:
+        client.create("/big")
+        for size in (100_000, 1000, 0):
+            with pytest.raises(synod.errors.OutOfSpaceError):
+                for _ in range(5000):
+                    client.create("/big/", bytes(size), sequence=True)
+        for contender in (client.lock("/lock"), client.lock("/locks/of/orders"), client.election("/leaders/orders", b"me")):
+            with contender:
+                assert contender.held
+        with pytest.raises(synod.errors.OutOfSpaceError):
+            client.create("/more", bytes(1000))
+
+
 if __name__ == "__main__":
     sys.exit(run_pytest(__file__))

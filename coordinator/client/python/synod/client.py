@@ -1,5 +1,6 @@
 """The operations on znodes, for asyncio."""
 import asyncio
+import contextlib
 from collections.abc import Callable, Sequence
 
 from . import errors, process
@@ -253,7 +254,9 @@ class AsyncClient:
             try:
                 await self.ensure_path(path)
             except errors.OutOfSpaceError:  # an ensemble at its memory limit still accepts containers
-                await self.create(path, container=True, if_exists="keep")
+                container = Create(path, container=True, if_exists="keep")
+                with contextlib.suppress(errors.NoNodeError):  # an empty parent was just removed; the lock tries again
+                    await self._create(container, self._servers.add_chroot(path), True, container_parents=True)
 
         return AsyncLock(self._current_session, ensure_parent, self._servers.add_chroot(path), prefix, value, timeout,
                          self._request_timeout, on_loss)
@@ -334,13 +337,14 @@ class AsyncClient:
             raise errors.error_of(reply, subject)
         return reply
 
-    async def _create(self, create: Create, full_path: str, makepath: bool) -> pb.Reply:
+    async def _create(self, create: Create, full_path: str, makepath: bool, container_parents: bool = False) -> pb.Reply:
         try:
             return await self._write(pb.Request(create=create.message(full_path)), create.path)
         except errors.NoNodeError:
             if not makepath or not (parent := full_path.rpartition("/")[0]):
                 raise
-        await self._create(Create(create.path, acl=create.acl, if_exists="keep"), parent, True)
+        missing = Create(create.path, acl=create.acl, container=container_parents, if_exists="keep")
+        await self._create(missing, parent, True, container_parents)
         return await self._create(create, full_path, False)
 
     def _parts(self, operations: Sequence[Operation]) -> list[pb.MultiOperation]:
