@@ -10,7 +10,7 @@ from tests.interop.conformance.differences_words import ADMIN, OPERATORS, WORDS
 INTRODUCTION = """
 A test runs the same scripted sessions against ZooKeeper 3.8.0 and Synod, with every request type and error, and compares every reply, Stat,
 error and event except for times and ids. These are all the differences; those in `zoo.cfg` are under
-[configuration](configuration.md#differences-from-zookeeper). Ids such as S2 refer to the [invariants](../internals/rules.md).
+[configuration](configuration.md#differences-from-zookeeper).
 
 Where ZooKeeper 3.9 differs from 3.8, Synod follows 3.9. The Java, C, Go and Python clients, Curator and Kafka depend on none of these
 differences.
@@ -171,7 +171,7 @@ DIFFERENCES = [
     Difference(
         MULTI, "A multi of more than 5,000 operations", "done",
         "done; but the first one is BadArguments unless every server is up and [supports it](../upgrades.md#state-machine-versions)",
-        "It needs a newer log format, which every server must support (rule L6)."),
+        "It needs a newer log format, which every server must support."),
     Difference(
         MULTI, "A multi of more than 500,000 operations; a multiRead with more than 64 MiB of results", "answered if the heap allows",
         "BadArguments", "Each runs uninterrupted, while other clients wait."),
@@ -235,28 +235,28 @@ DIFFERENCES = [
         "refused only in an incremental change, and not on loopback", "BadArguments", "Every voter has one vote, and duplicates are mistakes."),
     Difference(
         SPECIAL, "reconfig while a majority of the new voters is not in sync", "NewConfigNoQuorum at once",
-        "waits while they catch up; NewConfigNoQuorum after 30 s without progress", "A new server receives data only once it is listed (rule M3)."),
+        "waits while they catch up; NewConfigNoQuorum after 30 s without progress", "A new server receives data only once it is listed."),
     Difference(
         SPECIAL, "A server that reconfig removed", "serves clients as a non-voting follower until it is stopped",
-        "stays up, but disconnects its clients", "It no longer receives the log (rule M4)."),
+        "stays up, but disconnects its clients", "It no longer receives the log."),
     Difference(
         SPECIAL, "reconfig on a single server with its own server line", "Unimplemented unless `standaloneEnabled=false`", "works",
         "`reconfigEnabled=true` is enough to grow."),
     Difference(
         SPECIAL, "Files after a reconfig", "a new dynamic file for each version; `zoo.cfg` is rewritten",
-        "`dynamicConfigFile` is rewritten in place; `zoo.cfg` never is", "The log holds the membership (rule M6)."),
+        "`dynamicConfigFile` is rewritten in place; `zoo.cfg` never is", "The log holds [the membership](ensemble.md#membership)."),
     # ---- guarantees ----
     Difference(
         GUARANTEES, "A write whose server or leader fails while it is in flight", "ConnectionLoss; the caller has to find out whether it was done",
-        "held during the leader change and applied once; the connection stays open", "The server numbers the writes of a connection (rule S2)."),
+        "held during the leader change and applied once; the connection stays open", "The server numbers the writes of a connection."),
     Difference(
         GUARANTEES, "sync", "the leader answers without asking a quorum whether it still leads; at the leader itself it may overtake what is about "
-        "to be applied", "a read barrier that a quorum confirmed", "Otherwise a read after sync can be stale (rule L9)."),
+        "to be applied", "a read barrier that a quorum confirmed", "Otherwise a read after sync can be [stale](../explanations/ensemble.md#a-read)."),
     Difference(
         GUARANTEES, "Pings", "answered by the server alone",
         "answered, in request order, when the leader has confirmed the session with a quorum: requests directly after a ping wait one round trip. "
         "Without a quorum the connection is closed, at two thirds of the timeout at the latest",
-        "A client is not told that its session is alive when the server cannot know (rule S6)."),
+        "A client is not told that [its session](../explanations/sessions.md#sessions) is alive when the server cannot know."),
     Difference(
         GUARANTEES, "A write after another client's setACL that was already answered", "may still pass under the old ACL",
         "is checked against the new ACL", "Checks are made when the write is applied."),
@@ -271,7 +271,7 @@ DIFFERENCES = [
         "Uncommitted writes may be discarded by the other servers."),
     Difference(
         GUARANTEES, "superDigest, skipACL, enforceQuota and extendedTypesEnabled", "of each server, from its own file",
-        "of the ensemble: those of the leader's file, shortly after its election", "Replicas must reach the same decision (rule L4)."),
+        "of the ensemble: those of the leader's file, shortly after its election", "Replicas must reach the same decision."),
     Difference(
         GUARANTEES, "zxid", "epoch and counter, 32 bits each; an election when the counter is full", "one counter of 64 bits",
         "Clients only compare it. Tools that show its upper half as an epoch show 0, or a large number after a restore or an import."),
