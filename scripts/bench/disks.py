@@ -1,5 +1,5 @@
 """Measures three brokers with two log directories each while a disk hangs or fails, and during routine work.
-See docs/reference/benchmarks.md."""
+See docs/reference/benchmark_methods.md."""
 import argparse
 import contextlib
 import json

@@ -25,7 +25,7 @@ class Flood(NamedTuple):
     title: str
     arguments: str  # of `zookeeper_load flood`
     limit: str      # the option of `synod limit set`
-    charge: int     # what one request counts towards that limit (docs/tenants.md)
+    charge: int     # what one request counts towards that limit (docs/reference/limits.md)
 
 
 FLOODS = {

@@ -1,5 +1,5 @@
 """Compares the processor time of all threads, and of the busiest one, with ZooKeeper's and Apache Kafka's.
-See docs/reference/benchmarks.md."""
+See docs/reference/benchmark_methods.md."""
 import argparse
 import contextlib
 import copy

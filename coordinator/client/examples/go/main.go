@@ -1,5 +1,5 @@
 // Increments /counter with a conditional write, and then prints every change of it, through any failure of a server.
-// docs/api.md says how to build it. Usage: example HOST:PORT,HOST:PORT,...
+// docs/reference/clients.md says how to build it. Usage: example HOST:PORT,HOST:PORT,...
 package main
 
 import (

@@ -1,4 +1,4 @@
-"""A lock or an election: a queue of ephemeral sequential znodes, laid out as by the C++ recipes (docs/client.md)."""
+"""A lock or an election: a queue of ephemeral sequential znodes, laid out as by the C++ recipes (docs/reference/clients.md)."""
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Iterable

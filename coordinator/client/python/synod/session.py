@@ -1,4 +1,4 @@
-"""One session, from its creation to its end: failover, pings, and the numbering that makes writes exactly-once (docs/api.md)."""
+"""One session, from its creation to its end: failover, pings, and the numbering of exactly-once writes (docs/reference/clients.md)."""
 import asyncio
 import contextlib
 import enum

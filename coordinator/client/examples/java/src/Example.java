@@ -1,5 +1,5 @@
 // Increments /counter with a conditional write, and then prints every change of it, through any failure of a server.
-// docs/api.md says how to build it. Usage: Example HOST:PORT,HOST:PORT,...
+// docs/reference/clients.md says how to build it. Usage: Example HOST:PORT,HOST:PORT,...
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.protobuf.ByteString;
