@@ -127,10 +127,12 @@ void CopiedPartition::IdleIfQuiet(absl::Duration now) {
 }
 
 protocol::FetchRequest::Topics::Partitions CopiedPartition::NextFetch() const {
+  // A fetch of no bytes still gets one batch, and makes a Synod source verify its own copy (B46).
+  const bool rejected = fault_.reason == cluster::kLinkInvalid;
   return {.partition = name_.partition,
           .current_leader_epoch = leader_.epoch.value(),
           .fetch_offset = cursor_.FetchOffset(local()),
-          .partition_max_bytes = fetch_bytes_};
+          .partition_max_bytes = rejected ? 0 : fetch_bytes_};
 }
 
 void CopiedPartition::Take(const protocol::OffsetForLeaderEpochResponse::Topics::Partitions& answer) {

@@ -169,6 +169,8 @@ absl::StatusOr<size_t> LogReader::Read(int64_t offset, int64_t limit_offset, siz
     return absl::OutOfRangeError(absl::StrCat(directory_.path(), ": offset ", offset, " is outside the range ",
                                               segments_.state().start_offset, " to ", segments_.state().end_offset));
   }
+  // A reader that has rejected a checksum asks for no bytes (B46). That adds no read, only checksums of what is served.
+  if (max_bytes == 0) segments_.DistrustPageCache();
   limit_offset = std::min(limit_offset, segments_.state().end_offset);
   const auto next = std::ranges::upper_bound(segments_.state().damage, offset, {}, &Damage::to);
   std::optional<Damage> ahead;

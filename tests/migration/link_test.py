@@ -213,7 +213,7 @@ def test_c9_a_fault_stops_only_its_own_partitions(sites):
     west.wait_healthy("east", 4)
 
 
-def test_an_altered_record_is_not_copied(sites):
+def test_an_altered_record_is_repaired_before_it_is_copied(sites):
     east, west = sites
     east.create("orders")
     east.produce("orders", ["intact"])
@@ -224,11 +224,9 @@ def test_an_altered_record_is_not_copied(sites):
         file.seek(segment.read_bytes().index(b"intact"))
         file.write(b"I")
     west.synod("link", "create", "east", "--topics", ".*", *west.source_file("east", east.bootstrap()))
-    wait(lambda: "checksum does not match" in west.synod("link", "describe", "east"), "the fault is named")
-    assert west.records("orders") == {}
-    east.synod("topic", "verify", "orders")
-    wait_for_copy(east, west, "orders")
-    assert [record[1] for record in west.records("orders").values()] == ["intact"]
+    west.wait_healthy("east", 1)
+    copied = wait(lambda: west.records("orders"), "the record is copied, although nothing else reads the source")
+    assert [record[1] for record in copied.values()] == ["intact"]
 
 
 if __name__ == "__main__":

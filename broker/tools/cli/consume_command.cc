@@ -1,4 +1,5 @@
 // consume: records become lines.
+#include <algorithm>
 #include <memory>
 #include <ostream>
 #include <set>
@@ -15,6 +16,7 @@
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/log_position.h"
 #include "broker/tools/cli/long_commands.h"
+#include "broker/tools/cli/partition_records.h"
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/cli/result_warning.h"
 #include "broker/tools/client/record_filter.h"
@@ -76,12 +78,30 @@ std::optional<schemas::Framed> FramingOfField(const Record& record, bool is_key)
   return framed;
 }
 
+// The next offset that the client is to deliver, which may be within a batch. Negative: it has begun at an end of the
+// log.
+std::optional<int64_t> PositionIn(KafkaClient& client, const ConsumeOptions& o, const TopicPartition& partition,
+                                  int32_t timeout_ms) {
+  const PartitionList list = ToList(Offsets{{partition, RD_KAFKA_OFFSET_INVALID}});
+  if (rd_kafka_position(client.handle(), list.get()) != RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+  if (list->elems[0].offset >= 0) return list->elems[0].offset;
+  rd_kafka_topic_partition_list_t* assignment = nullptr;
+  if (rd_kafka_assignment(client.handle(), &assignment) != RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+  const PartitionList assigned(assignment);
+  const auto* const start =
+      rd_kafka_topic_partition_list_find(assignment, partition.topic.c_str(), partition.partition);
+  if (start == nullptr) return std::nullopt;
+  if (start->offset >= 0 || o.group.empty()) return start->offset;
+  if (rd_kafka_committed(client.handle(), list.get(), timeout_ms) != RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+  return list->elems[0].offset;
+}
+
 // Prints what the partitions given to the client bring.
 class Reader {
  public:
   // `decoder` may be null.
-  Reader(Environment& env, const ConsumeOptions& o, const BrokerConnections& brokers, KafkaClient& client,
-         ConsumeEnd& end, schemas::RecordDecoder* decoder)
+  Reader(Environment& env, const ConsumeOptions& o, BrokerConnections& brokers, KafkaClient& client, ConsumeEnd& end,
+         schemas::RecordDecoder* decoder)
       : env_(env), o_(o), brokers_(brokers), client_(client), end_(end), decoder_(decoder) {}
 
   int Run() {
@@ -128,7 +148,19 @@ class Reader {
     return refusal.ok() ? std::nullopt : std::optional(FailBrokers(env_, refusal, o_.topic));
   }
 
+  // librdkafka skips a batch whose checksum is wrong. This has the leader repair it, and goes back to it once.
+  bool RereadCorruptBatch(const rd_kafka_message_t& message) {
+    if (message.err != RD_KAFKA_RESP_ERR__BAD_MSG || message.rkt == nullptr || message.offset < 0) return false;
+    const TopicPartition partition{rd_kafka_topic_name(message.rkt), message.partition};
+    if (!reread_.emplace(partition, message.offset).second || !brokers_.Refresh(o_.topics).ok()) return false;
+    FetchRecords(brokers_, partition, message.offset, kafka::Isolation::kReadUncommitted).IgnoreError();
+    const std::optional<int64_t> position = PositionIn(client_, o_, partition, brokers_.timeout_ms());
+    return position.has_value() && rd_kafka_seek(message.rkt, message.partition, std::max(*position, message.offset),
+                                                 brokers_.timeout_ms()) == RD_KAFKA_RESP_ERR_NO_ERROR;
+  }
+
   std::optional<int> TakeError(const rd_kafka_message_t& message) {
+    if (RereadCorruptBatch(message)) return std::nullopt;
     // Without --group, librdkafka still looks for the coordinator of a group that it never uses.
     const bool skips = message.err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET;
     if (o_.group.empty() && message.rkt == nullptr && !skips) return std::nullopt;
@@ -215,13 +247,14 @@ class Reader {
 
   Environment& env_;
   const ConsumeOptions& o_;
-  const BrokerConnections& brokers_;
+  BrokerConnections& brokers_;
   KafkaClient& client_;
   ConsumeEnd& end_;
   schemas::RecordDecoder* const decoder_;
   std::set<std::string> undecoded_keys_, undecoded_values_;  // the schema IDs that were reported
   kafka::RecordMatcher matcher_{o_.filter};
   Offsets read_;  // printed or filtered out since the last flush: the next offset of each
+  std::set<std::pair<TopicPartition, int64_t>> reread_;  // the corrupt batches
   int64_t seen_ = 0, unsearched_ = 0;
   bool told_ = false, cut_header_ = false;
 };

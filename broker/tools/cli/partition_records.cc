@@ -6,6 +6,7 @@
 #include "broker/model/record_headers.h"
 #include "broker/tools/client/aborted_batches.h"
 #include "broker/tools/client/call.h"
+#include "broker/tools/client/verified_fetch.h"
 #include "coordinator/base/system_clock.h"
 
 namespace synod::cli {
@@ -44,29 +45,28 @@ absl::StatusOr<FetchedRecords> FetchRecordsOnce(kafka::KafkaConnection& leader, 
       {.topic = name.topic,
        .partitions = {
            {.partition = name.partition, .fetch_offset = offset, .partition_max_bytes = kFetchedRecordBytes}}});
-  absl::StatusOr<FetchedRecords> result = absl::UnavailableError("the response lacks " + ToString(name));
-  const auto take = [&](size_t, const broker::protocol::FetchResponse& response) {
-    if (response.responses.empty() || response.responses[0].partitions.empty()) return;
-    const auto& answer = response.responses[0].partitions[0];
-    result = FetchedRecords{{}, offset, answer.last_stable_offset <= offset && offset < answer.high_watermark};
-    kafka::AbortedBatches aborted = kafka::AbortedBatches::Of(answer);
-    if (answer.error_code != 0) result = BrokerStatus(answer.error_code, ToString(name));
-    for (std::string_view rest = answer.records.value_or("");
-         result.ok() && rest.size() >= broker::kBatchHeaderBytes;) {
-      const broker::BatchHeader header = broker::BatchHeader::Decode(rest);
-      if (!header.Fault().empty() || header.size_bytes() > rest.size()) break;
-      result->end = header.next_offset();
-      result->has_finished |= header.control() || !header.transactional();
-      if (const absl::Status read =
-              AddRecordsOf(rest.substr(0, header.size_bytes()), aborted.Skips(header), &result->records);
-          !read.ok())
-        result = absl::DataLossError(
-            absl::StrCat(ToString(name), ", batch at offset ", header.base_offset, ": ", read.message()));
-      rest.remove_prefix(header.size_bytes());
-    }
-    if (answer.error_code == Code(broker::ErrorCode::kOffsetOutOfRange)) result = FetchedRecords{{}, offset};
-  };
-  SYNOD_RETURN_IF_ERROR(kafka::CallEach(leader, std::vector{request}, take).status());
+  std::string frame;
+  SYNOD_ASSIGN_OR_RETURN(const auto response,
+                         kafka::FetchWithRepair(leader, request, {kafka::kMaxResponseBytes, &frame}));
+  if (response.responses.empty() || response.responses[0].partitions.empty())
+    return absl::UnavailableError("the response lacks " + ToString(name));
+  const auto& answer = response.responses[0].partitions[0];
+  if (answer.error_code == Code(broker::ErrorCode::kOffsetOutOfRange)) return FetchedRecords{{}, offset};
+  SYNOD_RETURN_IF_ERROR(BrokerStatus(answer.error_code, ToString(name)));
+  FetchedRecords result{{}, offset, answer.last_stable_offset <= offset && offset < answer.high_watermark};
+  kafka::AbortedBatches aborted = kafka::AbortedBatches::Of(answer);
+  for (std::string_view rest = answer.records.value_or(""); rest.size() >= broker::kBatchHeaderBytes;) {
+    const broker::BatchHeader header = broker::BatchHeader::Decode(rest);
+    if (!header.Fault().empty() || header.size_bytes() > rest.size()) break;
+    result.end = header.next_offset();
+    result.has_finished |= header.control() || !header.transactional();
+    if (const absl::Status read =
+            AddRecordsOf(rest.substr(0, header.size_bytes()), aborted.Skips(header), &result.records);
+        !read.ok())
+      return absl::DataLossError(
+          absl::StrCat(ToString(name), ", batch at offset ", header.base_offset, ": ", read.message()));
+    rest.remove_prefix(header.size_bytes());
+  }
   return result;
 }
 

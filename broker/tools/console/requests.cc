@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/model/error_code.h"
-#include "broker/tools/client/call.h"
+#include "broker/tools/client/verified_fetch.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -43,7 +43,7 @@ absl::Status Fetch(KafkaConnection& connection, const std::string& topic, const 
   for (const auto& [id, offset] : offsets)
     request.topics[0].partitions.push_back({.partition = id, .fetch_offset = offset, .partition_max_bytes = share});
   std::string frame;
-  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::Call(connection, request, {kMaxResponseBytes, &frame}));
+  SYNOD_ASSIGN_OR_RETURN(const auto response, kafka::FetchWithRepair(connection, request, {kMaxResponseBytes, &frame}));
   for (const auto& fetched : response.responses) {
     for (const auto& p : fetched.partitions)
       visit({p.partition_index, BrokerError(p.error_code), p.log_start_offset, p.high_watermark, p.records.value_or(""),

@@ -11,11 +11,12 @@
 
 namespace synod::cli {
 
+inline constexpr size_t kCallAllBytesMax = kafka::kMaxResponseBytes + (16 << 20);  // the largest batch, and some more
+
 // Calls `take(broker, response)` for each, with a StatusOr. Records in it last until that returns.
 template <typename Request, typename Take>
 void CallAll(BrokerConnections& brokers, const std::map<int32_t, Request>& requests, const Take& take) {
   using Response = typename Request::Response;
-  constexpr size_t kResponseBytesMax = kafka::kMaxResponseBytes + (16 << 20);  // the largest batch, and some more
   using Sent = absl::StatusOr<kafka::PreparedCall<Request>>;
   std::map<int32_t, Sent> calls;
   for (const auto& entry : requests) {
@@ -27,7 +28,7 @@ void CallAll(BrokerConnections& brokers, const std::map<int32_t, Request>& reque
   }
   for (const auto& entry : calls) {
     std::string frame;
-    const auto receive = [&](kafka::KafkaConnection&) { return entry.second->Receive(kResponseBytesMax, &frame); };
+    const auto receive = [&](kafka::KafkaConnection&) { return entry.second->Receive(kCallAllBytesMax, &frame); };
     take(entry.first,
          entry.second.ok() ? brokers.Ask(entry.first, receive) : absl::StatusOr<Response>(entry.second.status()));
   }

@@ -10,6 +10,7 @@
 #include "broker/tools/cli/backup/call_all.h"
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/links/queries.h"
+#include "broker/tools/client/verified_fetch.h"
 
 namespace synod::cli {
 namespace {
@@ -231,7 +232,13 @@ bool ClusterSource::Fetch(std::span<const Wish> wishes, Take take) {
                                                         .partition_max_bytes = kBackupPartitionBytes});
   }
   int32_t throttle_ms = 0;
-  CallAll(brokers_, requests, [&](int32_t leader, const absl::StatusOr<broker::protocol::FetchResponse>& response) {
+  CallAll(brokers_, requests, [&](int32_t leader, absl::StatusOr<broker::protocol::FetchResponse> response) {
+    std::string frame;
+    if (response.ok()) {
+      response = brokers_.Ask(leader, [&](kafka::KafkaConnection& to) {
+        return kafka::RefetchIfCorrupt(to, requests.at(leader), *std::move(response), {kCallAllBytesMax, &frame});
+      });
+    }
     absl::Status status = response.status();
     if (status.ok() && response->error_code != 0) status = kafka::Refusal("Fetch", response->error_code);
     if (!status.ok()) {
