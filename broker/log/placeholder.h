@@ -24,11 +24,12 @@ inline bool IsPlaceholder(const BatchHeader& batch) {
 // For the offsets [from, to), or for the first 2^31 of them. It carries the `producers` of the log that has the gap,
 // because the missing batches may come back, and a retry of one must not have been stored again by then.
 inline std::string EncodePlaceholder(int64_t from, int64_t to, LeaderEpoch epoch, const ProducerTable& producers = {}) {
+  const auto last_delta = static_cast<int32_t>(std::min<int64_t>(to - from - 1, INT32_MAX));
   ByteWriter body;
-  producers.Encode(&body);
+  producers.EncodeBefore(from + last_delta + 1, &body);
   return EncodeBatch({.base_offset = from,
                       .leader_epoch = epoch.value(),
-                      .last_offset_delta = static_cast<int32_t>(std::min<int64_t>(to - from - 1, INT32_MAX)),
+                      .last_offset_delta = last_delta,
                       .producer_id = kPlaceholderProducerId},
                      body.bytes());
 }
@@ -39,8 +40,8 @@ inline ProducerTable ProducersAfter(const BatchHeader& placeholder, std::string_
   ByteReader in(bytes.substr(kBatchHeaderBytes, placeholder.size_bytes() - kBatchHeaderBytes));
   ProducerTable producers = ProducerTable::Decode(&in);
   if (!in.ok()) return {};
-  producers.CutFrom(placeholder.next_offset());
-  producers.RestoreLost({});  // their later batches follow
+  producers.CutFrom(placeholder.next_offset());  // an older leader sends all of them
+  producers.RestoreLost({});                     // their later batches follow
   return producers;
 }
 

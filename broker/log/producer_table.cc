@@ -17,6 +17,34 @@ ProducerTable::Verdict OutOfOrder(const BatchHeader& batch, int32_t expected) {
           nullptr};
 }
 
+int8_t BatchesBefore(const ProducerTable::Producer& producer, int64_t offset) {
+  int8_t count = producer.count;
+  while (count > 0 && producer.batches[static_cast<size_t>(count - 1)].last_offset >= offset) --count;
+  return count;
+}
+
+// The sequence that follows the first `count` of its batches.
+int32_t SequenceAfter(const ProducerTable::Producer& producer, int8_t count) {
+  return count < producer.count ? producer.batches[static_cast<size_t>(count)].first_sequence : producer.next_sequence;
+}
+
+// As it was after the first `count` of its batches.
+void EncodeProducer(int64_t id, const ProducerTable::Producer& producer, int8_t count, ByteWriter* out) {
+  out->SignedVarint(id);
+  out->SignedVarint(producer.epoch);
+  out->Varint(static_cast<uint32_t>(SequenceAfter(producer, count)));
+  out->SignedVarint(producer.last_seen_ms);
+  out->U8(static_cast<uint8_t>(count));
+  for (int i = 0; i < count; ++i) {
+    const ProducerTable::Batch& batch = producer.batches[static_cast<size_t>(i)];
+    out->Varint(static_cast<uint32_t>(batch.first_sequence));
+    out->Varint(static_cast<uint32_t>(batch.last_sequence));
+    out->SignedVarint(batch.base_offset);
+    out->SignedVarint(batch.last_offset);
+    out->SignedVarint(batch.max_timestamp);
+  }
+}
+
 }  // namespace
 
 ProducerTable::Verdict ProducerTable::Check(const BatchHeader& batch, int16_t transaction_epoch) const {
@@ -71,9 +99,9 @@ void ProducerTable::OnMarker(int64_t producer_id, int64_t gap_end, int64_t now_m
 
 void ProducerTable::CutFrom(int64_t offset) {
   for (auto& [id, producer] : producers_) {
-    while (producer.count > 0 && producer.batches[static_cast<size_t>(producer.count - 1)].last_offset >= offset) {
-      producer.next_sequence = producer.batches[static_cast<size_t>(--producer.count)].first_sequence;
-    }
+    const int8_t count = BatchesBefore(producer, offset);
+    producer.next_sequence = SequenceAfter(producer, count);
+    producer.count = count;
   }
 }
 
@@ -136,20 +164,14 @@ void ProducerTable::CheckInvariants(int64_t end_offset) const {
 
 void ProducerTable::Encode(ByteWriter* out) const {
   out->Varint(producers_.size());
+  for (const auto& [id, producer] : producers_) EncodeProducer(id, producer, producer.count, out);
+}
+
+void ProducerTable::EncodeBefore(int64_t offset, ByteWriter* out) const {
+  const auto is_kept = [offset](const auto& entry) { return BatchesBefore(entry.second, offset) > 0; };
+  out->Varint(static_cast<uint64_t>(std::ranges::count_if(producers_, is_kept)));
   for (const auto& [id, producer] : producers_) {
-    out->SignedVarint(id);
-    out->SignedVarint(producer.epoch);
-    out->Varint(static_cast<uint32_t>(producer.next_sequence));
-    out->SignedVarint(producer.last_seen_ms);
-    out->U8(static_cast<uint8_t>(producer.count));
-    for (int i = 0; i < producer.count; ++i) {
-      const Batch& batch = producer.batches[static_cast<size_t>(i)];
-      out->Varint(static_cast<uint32_t>(batch.first_sequence));
-      out->Varint(static_cast<uint32_t>(batch.last_sequence));
-      out->SignedVarint(batch.base_offset);
-      out->SignedVarint(batch.last_offset);
-      out->SignedVarint(batch.max_timestamp);
-    }
+    if (const int8_t count = BatchesBefore(producer, offset); count > 0) EncodeProducer(id, producer, count, out);
   }
 }
 

@@ -70,6 +70,8 @@ class ProducerTable {
   void CheckInvariants(int64_t end_offset) const;
 
   void Encode(ByteWriter* out) const;
+  // Only the batches before `offset`, and only the producers that have one.
+  void EncodeBefore(int64_t offset, ByteWriter* out) const;
   static ProducerTable Decode(ByteReader* in);
 
  private:
