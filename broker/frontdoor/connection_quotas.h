@@ -42,22 +42,27 @@ class ConnectionQuotas : public std::enable_shared_from_this<ConnectionQuotas> {
     absl::Duration delay;  // before the connection is served
   };
 
-  // Rates are averaged over `window`.
-  explicit ConnectionQuotas(absl::Duration window) : rates_(window), address_rates_(window) {}
+  // Rates are averaged over `window`. The process may have so many `descriptors`.
+  explicit ConnectionQuotas(absl::Duration window, size_t descriptors = SIZE_MAX)
+      : descriptors_(descriptors), rates_(window), address_rates_(window) {}
 
   // Open connections are not affected.
   void SetPolicy(ConnectionPolicy policy) { policy_ = std::move(policy); }
   // ResourceExhausted names the limit. A refused connection uses up nothing. A listener that is only `for_brokers` is
-  // exempt from the limits of the whole broker, so that clients cannot stop replication.
+  // exempt from the policy's limits of the whole broker, so that clients cannot stop replication. On the others, the
+  // last ninth of the broker's and the listener's connections is a reserve for addresses that hold few (B53).
   absl::StatusOr<Grant> Admit(const std::string& listener, bool for_brokers, const std::string& address,
                               absl::Duration now);
   size_t size() const { return by_address_.total(); }
-  const Holdings& by_address() const { return by_address_; }
-  const ConnectionPolicy& policy() const { return policy_; }
+  // The address with the most connections if the broker or a listener has few left, and otherwise empty.
+  std::string LargestIfShort() const;
 
  private:
+  size_t LimitOfBroker(bool for_brokers) const;
+
+  const size_t descriptors_;
   ConnectionPolicy policy_;
-  std::map<std::string, size_t> by_listener_;
+  std::map<std::string, Holdings> by_listener_;
   Holdings by_address_;
   TokenBuckets rates_;  // by listener; the broker's is under ""
   TokenBuckets address_rates_;

@@ -61,13 +61,11 @@ class ListenersImpl final : public Listeners {
  public:
   ListenersImpl(const ListenersConfig& config, process::Loop* loop, handlers::Dispatch* dispatch, const Clock* clock)
       : config_(config),
-        connections_max_(ShareOfDescriptors(4)),
-        broker_connections_max_(ShareOfDescriptors(5)),
         loop_(loop),
         dispatch_(dispatch),
         clock_(clock),
         logins_(config.audit),
-        quotas_(std::make_shared<ConnectionQuotas>(config.rate_window)),
+        quotas_(std::make_shared<ConnectionQuotas>(config.rate_window, ShareOfDescriptors(8))),
         open_(config.addresses.size()),
         io_threads_(loop, {.count = config.network_threads,
                            .name = "network",
@@ -75,9 +73,7 @@ class ListenersImpl final : public Listeners {
                            .frame_bytes_max = kWholeRequestBytesMax}),
         sockets_(loop, clock, SweepInterval(config)) {
     quotas_->SetPolicy(config.policy);
-    dispatch->SetConnectionsHolder([quotas = quotas_, most = connections_max_] {
-      return quotas->by_address().LargestIfShort(std::min(most, quotas->policy().broker.connections));
-    });
+    dispatch->SetConnectionsHolder([quotas = quotas_] { return quotas->LargestIfShort(); });
   }
   ~ListenersImpl() override { Stop(); }
 
@@ -105,8 +101,6 @@ class ListenersImpl final : public Listeners {
   void Serve(Arrival arrival, std::unique_ptr<net::ByteStream> stream);
 
   const ListenersConfig config_;
-  const size_t connections_max_;
-  const size_t broker_connections_max_;  // for the brokers' own listener; the logs need the other descriptors
   process::Loop* const loop_;
   handlers::Dispatch* const dispatch_;
   const Clock* const clock_;
@@ -170,15 +164,8 @@ void ListenersImpl::PrepareLogins(size_t listener) {
 }
 
 absl::Status ListenersImpl::Admit(Arrival* arrival) {
-  const size_t connections = quotas_->size();
   const std::string& host = arrival->client.host;
   const std::string address = access::CanonicalAddress(host).value_or(host);
-  // Clients that leak connections must not lock out the brokers that replicate, if those have a listener of their own.
-  if (IsForBrokers(arrival->listener) ? connections >= broker_connections_max_
-                                      : !quotas_->by_address().HasRoom(address, 1, connections_max_)) {
-    return absl::ResourceExhaustedError(
-        absl::StrCat("this broker has ", connections, " connections; raise the limit on open files (ulimit -n)"));
-  }
   const ListenerAddress& at = config_.addresses[arrival->listener];
   if (at.tls != nullptr || !at.sasl.mechanisms.empty()) {
     SYNOD_ASSIGN_OR_RETURN(arrival->ticket, ResourcesOf(arrival->listener).admission->Admit(host));

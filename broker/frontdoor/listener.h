@@ -34,7 +34,7 @@ struct ListenerAddress {
 
 struct ListenersConfig {
   std::vector<ListenerAddress> addresses;  // the inter-broker listener is the first
-  // Whatever it allows, clients never get more than half the files that the process may open.
+  // Whatever it allows, clients get at most half the files that the process may open, plus the reserve.
   ConnectionPolicy policy;
   absl::Duration rate_window = absl::Seconds(10);
   absl::Duration idle_max = absl::Minutes(10);  // connections.max.idle.ms: no byte moved, and no request is in progress

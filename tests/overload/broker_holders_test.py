@@ -122,8 +122,9 @@ def test_transactional_ids(site, cluster):
         health_names(site, "synod.max.transactional.ids", "User:ANONYMOUS")
 
 
-def test_connections(site, cluster):
-    cluster.start(None, "--nofile=1024")
+@pytest.mark.parametrize("settings", [None, {"max.connections": 300}])
+def test_connections(site, cluster, settings):
+    cluster.start(settings, "--nofile=1024")
     with cluster.quiet_client():
         assert any(cluster.connect().exchange(encode("ApiVersions", 0)) is None for _ in range(600))
         health_names(site, "max.connections", GREEDY)

@@ -36,8 +36,33 @@ TEST_F(ConnectionQuotasTest, CountsByAddressListenerAndBroker) {
   EXPECT_EQ(Admitted("a"), 1);
   EXPECT_EQ(Admitted("none", "BROKERS"), 0);
   EXPECT_EQ(Admitted("b", "SMALL"), 1);
-  EXPECT_EQ(Admitted("many"), 6);
+  EXPECT_EQ(Admitted("many"), 5);
+  EXPECT_EQ(Admitted("c"), 1);
+  EXPECT_EQ(Admitted("d"), 0);
   EXPECT_EQ(Admitted("a", "BROKERS"), 3);
+}
+
+TEST_F(ConnectionQuotasTest, B53EachLimitOnASumHasAReserveWithinIt) {
+  const auto check = [this](const ConnectionPolicy& policy, size_t descriptors, int for_brokers) {
+    policy_ = policy;
+    quotas_ = std::make_shared<ConnectionQuotas>(absl::Seconds(2), descriptors);
+    Admitted("greedy");
+    EXPECT_EQ(quotas_->LargestIfShort(), "");
+    for (int i = 0; i < 10; ++i) Admitted("greedy");
+    EXPECT_EQ(quotas_->size(), 160u);
+    EXPECT_EQ(quotas_->LargestIfShort(), "greedy");
+    EXPECT_EQ(Admitted("quiet"), 4);
+    for (int i = 0; i < 30; ++i) Admitted(std::to_string(i));
+    EXPECT_EQ(quotas_->size(), 180u);
+    EXPECT_EQ(Admitted("greedy", "BROKERS") + Admitted("greedy", "BROKERS"), for_brokers);
+  };
+  ConnectionPolicy of_broker;
+  of_broker.broker.connections = 180;
+  check(of_broker, SIZE_MAX, 40);
+  ConnectionPolicy of_listener;
+  of_listener.listeners["CLIENTS"].connections = 180;
+  check(of_listener, SIZE_MAX, 40);
+  check({}, 320, 20);
 }
 
 TEST_F(ConnectionQuotasTest, ARateDelaysThenRefusesAndRefusalsCostOthersNothing) {
