@@ -68,6 +68,15 @@ def check_serves_nothing(site, server):
     assert not os.path.exists(backup)
 
 
+def check_is_slow_and_not_down(site, leader):
+    def calls_it_slow():
+        said = site.synod("health", servers=[leader], code=1).stdout
+        assert "down or unreachable" not in said and "healthy" not in said, said
+        return "Server 3 is connected, but too slow to answer" in said and "logRetainMb" in said
+
+    leader.wait_until(calls_it_slow, "sends a query that waits behind the snapshot")
+
+
 def test_a_large_tree_is_freed_for_a_snapshot_and_reloaded_if_that_does_not_arrive(site):
     with contextlib.ExitStack() as stack:
         (first, second, laggard), proxies = start_with_proxies(site, stack)
@@ -85,7 +94,7 @@ def test_a_large_tree_is_freed_for_a_snapshot_and_reloaded_if_that_does_not_arri
         laggard.wait_until(lambda: "freeing the tree" in laggard.log(), "frees its tree")
         check_serves_nothing(site, laggard)
         assert "no tree in memory" in site.synod("health", servers=[laggard], code=None).stdout
-        assert "healthy" not in site.synod("health", servers=[first], code=None).stdout
+        check_is_slow_and_not_down(site, next(server for server in (first, second) if server.status()["role"] == "leader"))
 
         cut(proxies)
         laggard.wait_until(lambda: ask(laggard.port, "isro") == "ro", "serves its old tree again")

@@ -70,6 +70,8 @@ ServerView ViewOfServer(const v1::PeerState::Member& member, const Answers& answ
   const auto missing = answers.missing.find(server.id);
   const Absence absence = missing == answers.missing.end() ? Absence::kDisconnected : missing->second;
   server.reachable = server.state != nullptr || absence == Absence::kUnsupported;
+  const v1::PeerState::Member* from_here = FindMember(*view.own, server.id);
+  server.slow = absence == Absence::kSilent && from_here != nullptr && from_here->connected();
   const bool leader_answered = view.leader && StateOf(answers, *view.leader) != nullptr;
   if (leader_answered) {
     // The leader takes an election timeout to notice a server that hangs.

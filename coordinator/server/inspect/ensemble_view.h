@@ -25,9 +25,10 @@ struct ServerView {
   bool pending = false;                  // listed, but not yet in its role
   const v1::PeerState* state = nullptr;  // null: it did not answer
   bool reachable = false;                // from this server: it answered, or is too old to answer but connected
-  bool up = false;                       // it follows the leader; without a quorum, it can take part in an election
-  std::optional<uint64_t> lag;           // in entries
-  std::optional<ClockOffset> clock;      // release 0.4 reports none
+  bool slow = false;  // it missed the deadline, but is connected to this server, so it sent something within seconds
+  bool up = false;    // it follows the leader; without a quorum, it can take part in an election
+  std::optional<uint64_t> lag;       // in entries
+  std::optional<ClockOffset> clock;  // release 0.4 reports none
 };
 
 // Points into the answers that it was made from.

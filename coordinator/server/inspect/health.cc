@@ -26,6 +26,7 @@ constexpr uint64_t kLongElectionMs = 10'000;
 constexpr absl::Duration kClockDifferenceMax = absl::Minutes(1);
 constexpr char kSeeDown[] = " See docs/troubleshooting.md#a-coordinator-is-down.";
 constexpr char kSeeSlow[] = " See docs/troubleshooting.md#slow-disks-and-stalls.";
+constexpr char kSeeCatchUp[] = " See docs/troubleshooting.md#a-coordinator-does-not-catch-up.";
 constexpr char kSeeFullDisk[] = " See docs/runbooks.md#full-disk.";
 constexpr char kSeeMajority[] = " See docs/runbooks.md#lost-majority.";
 
@@ -129,6 +130,13 @@ Finding CheckQuorum(const EnsembleView& view) {
                                  " seconds, although ", view.voters_up, " of ", view.voters, " voters are reachable."),
                     absl::StrCat("Check the servers' logs and disks, and the network between them.", kSeeSlow));
   }
+  const Ids slow = ServersWhere(view, [](const ServerView& s) { return s.voter && s.slow; });
+  if (view.voters_up + slow.size() >= view.majority()) {
+    return HealthOf(
+        "critical",
+        absl::StrCat(Subject(slow), " connected, but too slow to answer, so this server cannot confirm a quorum."),
+        absl::StrCat("Ask another server, and check the network and the load of the servers.", kSeeCatchUp));
+  }
   const Ids down = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up; });
   if (down.empty())
     return HealthOf("critical", "This server knows no voters.", absl::StrCat("Read its log.", kSeeDown));
@@ -177,22 +185,37 @@ Finding CheckLosses(const EnsembleView& view) {
 }
 
 Finding CheckServersUp(const EnsembleView& view) {
-  if (!view.own->has_leader_id() && view.own->refusal().empty() && view.own->role() != "starting") {
+  const bool slow_leader =
+      absl::c_any_of(view.servers, [&](const ServerView& s) { return s.id == view.leader && s.slow; });
+  if (!view.own->has_leader_id() && !slow_leader && view.own->refusal().empty() && view.own->role() != "starting") {
     return HealthOf("warning",
                     absl::StrCat("This server is cut off from the leader, server ", *view.leader,
                                  ", but the ensemble has a quorum."),
                     absl::StrCat("Check that the two can reach each other's peer ports.", kSeeDown));
   }
-  const Ids down = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up && s.state == nullptr; });
+  const Ids down =
+      ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up && !s.slow && s.state == nullptr; });
   if (!down.empty()) {
     return HealthOf("warning", absl::StrCat(Subject(down), " down or unreachable; ", Tolerance(view), "."),
                     absl::StrCat("Start ", Named(down), ", or check the network and the peer ports.", kSeeDown));
   }
-  const Ids apart = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up; });
-  if (apart.empty()) return std::nullopt;
-  return HealthOf(
-      "warning", absl::StrCat(Subject(apart), " running but not following the leader; ", Tolerance(view), "."),
-      absl::StrCat("If this lasts, read the log of ", Named(apart), ", and check the peer ports.", kSeeDown));
+  const Ids apart = ServersWhere(view, [](const ServerView& s) { return s.voter && !s.up && !s.slow; });
+  if (apart.empty() || slow_leader) return std::nullopt;
+  return HealthOf("warning",
+                  absl::StrCat(Subject(apart), " running but not following the leader; ", Tolerance(view), "."),
+                  absl::StrCat("If this lasts, read the log of ", Named(apart),
+                               ", and check the peer ports and the speed of the network.", kSeeDown));
+}
+
+// On a saturated link, a query waits behind the log or the snapshot that is being sent.
+Finding CheckSlowAnswers(const EnsembleView& view) {
+  const Ids ids = ServersWhere(view, [](const ServerView& s) { return s.slow; });
+  if (ids.empty()) return std::nullopt;
+  return HealthOf("warning", absl::StrCat(Subject(ids), " connected, but too slow to answer."),
+                  absl::StrCat("Check the load of ", Named(ids),
+                               " and the network to there. If a follower copies more "
+                               "slowly than clients write, reduce the writes; a higher logRetainMb helps with bursts.",
+                               kSeeCatchUp));
 }
 
 Finding CheckDisks(const EnsembleView& view) {
@@ -222,14 +245,13 @@ Finding CheckSlowDisks(const EnsembleView& view) {
 // D7
 Finding CheckOutrunFollowers(const EnsembleView& view) {
   const Ids ids = ServersWhere(view, [&view](const ServerView& s) {
-    return s.state != nullptr && absl::c_linear_search(view.best->outrun_peers(), s.id);
+    return (s.state != nullptr || s.slow) && absl::c_linear_search(view.best->outrun_peers(), s.id);
   });
   if (ids.empty()) return std::nullopt;
   return HealthOf(
       "warning", absl::StrCat(Subject(ids), " too slow to catch up before the leader deletes the missing log entries."),
       absl::StrCat("Check the network and the disk of ", Named(ids),
-                   ", reduce the writes, or raise logRetainMb on all servers. See "
-                   "docs/troubleshooting.md#a-coordinator-does-not-catch-up."));
+                   ", reduce the writes, or raise logRetainMb on all servers.", kSeeCatchUp));
 }
 
 // A voter that some servers are connected to and others are not is running, so the network is at fault.
@@ -306,7 +328,9 @@ Finding CheckFollowers(const EnsembleView& view) {
       view, [](const ServerView& s) { return IsLagging(s) || (s.state != nullptr && !s.state->report().ready()); });
   if (ids.empty()) return std::nullopt;
   return HealthOf("warning", absl::StrCat(Subject(ids), " catching up."),
-                  absl::StrCat("Wait. If the lag does not fall, check the disk and the network.", kSeeSlow));
+                  absl::StrCat("Wait. If the lag does not fall, check the disk and the network, or reduce the writes; "
+                               "a higher logRetainMb helps with bursts.",
+                               kSeeCatchUp));
 }
 
 Finding CheckMigration(const EnsembleView& view) {
@@ -372,9 +396,10 @@ void AddLoopbackCause(const EnsembleView& view, v1::EnsembleHealth* health) {
 
 v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
-  for (const auto check : {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckLinks,
-                           CheckOutrunFollowers, CheckServersUp, CheckDisks, CheckSlowDisks, CheckSharedResources,
-                           CheckMembershipChange, CheckFollowers, CheckMigration, CheckClocks, CheckCertificates}) {
+  for (const auto check :
+       {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckLinks, CheckOutrunFollowers,
+        CheckServersUp, CheckSlowAnswers, CheckDisks, CheckSlowDisks, CheckSharedResources, CheckMembershipChange,
+        CheckFollowers, CheckMigration, CheckClocks, CheckCertificates}) {
     if (Finding finding = check(view)) return *std::move(finding);
   }
   if (view.servers.size() == 1) return HealthOf("ok", "The server is healthy; it runs alone, without a replica.", "");

@@ -63,8 +63,24 @@ TEST(Health, NamesTheWorstProblem) {
   expect(3, "ok +1", [](Reports& r) { r.Hide(1, Absence::kUnsupported); });
   expect(3, "ok +1", [](Reports& r) { r.Hide(2, Absence::kUnsupported); });
   expect(5, "warning +1 Server 2 is down or unreachable; the ensemble tolerates 1", [](Reports& r) { r.Kill(2); });
-  expect(3, "warning +0 Server 2 is down or unreachable; one more", [](Reports& r) { r.Hide(2, Absence::kSilent); });
-  expect(3, "warning +0 Server 1 is down", [](Reports& r) { r.Hide(1, Absence::kSilent); });
+  expect(3, "warning +0 Server 2 is down or unreachable; one more", [](Reports& r) {
+    r.Kill(2);
+    r.Hide(2, Absence::kSilent);
+  });
+  expect(3, "warning +0 Server 2 is connected, but too slow", [](Reports& r) { r.Hide(2, Absence::kSilent); });
+  expect(3, "warning +0 Server 1 is connected, but too slow", [](Reports& r) { r.Hide(1, Absence::kSilent); });
+  expect(3, "warning +0 Server 1 is connected, but too slow", [](Reports& r) {
+    r.Hide(1, Absence::kSilent);
+    r.of(3).clear_leader_id();
+  });
+  expect(3, "critical -0 Servers 1 and 2 are connected, but too slow", [](Reports& r) {
+    for (const uint32_t id : {1U, 2U}) r.Hide(id, Absence::kSilent);
+    r.of(3).mutable_report()->set_ready(false);
+  });
+  expect(3, "warning +0 Server 2 is too slow to catch up", [](Reports& r) {
+    r.Hide(2, Absence::kSilent);
+    r.of(1).add_outrun_peers(2);
+  });
   expect(3, "warning +1 Server 2 is up, but unreachable", [](Reports& r) { r.Hide(2); });
   expect(3, "warning +0 Server 2 is running but not", [](Reports& r) { r.at_leader(2).set_active(false); });
   expect(3, "warning -0 A leader election", [](Reports& r) { r.Kill(1); });
