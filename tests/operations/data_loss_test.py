@@ -8,12 +8,13 @@ from pathlib import Path
 from kazoo.client import KazooClient
 from kazoo.exceptions import SystemZookeeperError
 
+from tests.harness.coordinator_clients import audit_lines, await_audit
 from tests.harness.hosts import DEADLINE_SECONDS, eventually, run
 from tests.harness.pytest_suite import run_pytest
 
 
 def test_a_lost_sole_replica_is_a_warning_until_it_is_acknowledged_in_a_protected_cluster(site):
-    [server] = site.start_ensemble(1)
+    [server] = site.start_ensemble(1, {"audit.enable": "true"})
     secret = Path(site.path, "broker.auth")
     secret.write_text("kafka:broker-password\n")
     secret.chmod(0o600)
@@ -39,6 +40,9 @@ def test_a_lost_sole_replica_is_a_warning_until_it_is_acknowledged_in_a_protecte
     assert "orders-0 offsets 0 to 1" in run("synod", *stranger, "loss", "list", code=None).stdout
     [entry] = run("synod", *stranger, "ls", "/synod/losses").stdout.split()
     assert "NoAuth" in run("synod", *stranger, "delete", f"/synod/losses/{entry}", code=1).stderr
+    audit = Path(server.data, "audit.log")
+    await_audit(audit, operation="delete", result="denied")
+    assert not [line for line in audit_lines(audit) if line["result"] == "denied" and "/synod/shares" in line["resource"]], "by health"
 
     broker.stop(signal.SIGTERM)
     run("synod", *owner, "delete", f"/synod/losses/{entry}")  # as a restore would

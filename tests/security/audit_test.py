@@ -63,6 +63,7 @@ def only_the_server_that_took_a_request_audits_it(site):
         stranger.call(CHECK_NOT_EXISTS, wire.string("/a") + ANY)
         stranger.call(wire.MULTI_READ, wire.multi_body([(wire.GET_DATA, wire.string("/a") + wire.boolean(False))]))
         stranger.call(wire.MULTI, wire.multi_body([(wire.CREATE, wire.create_body("/b")), (wire.CREATE, wire.create_body("/a/b"))]))
+        stranger.create("/zookeeper/backups/ensemble-1a2b3c4d")
         ZooKeeper(follower.port, session=stranger.session, password=b"0123456789abcdef").close()
         stranger.call(wire.AUTH, wire.integer(0) + wire.string("unknown") + wire.string("x"))
     with Grpc(follower.port, ALICE) as remote, Grpc(follower.port) as remote_stranger:
@@ -98,6 +99,7 @@ def only_the_server_that_took_a_request_audits_it(site):
             "getData denied /a NoAuth",
             "create failure /b in multi; world:anyone:cdrwa",
             "create denied /a/b in multi; world:anyone:cdrwa; NoAuth",
+            "create denied /zookeeper/backups/ensemble-1a2b3c4d NoAuth",
             "login denied wrong password for the session",
             "login denied AuthFailed",
             "setData success /a in txn",
