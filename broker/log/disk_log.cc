@@ -91,6 +91,7 @@ absl::Status DiskLog::PreventDowngradeFor(const BatchHeader& batch) const {
 }
 
 void DiskLog::Added(const BatchHeader& batch, std::string_view bytes, int64_t now_ms) {
+  syncer_.BeforeAppend();
   segments_.Add(batch, bytes, now_ms);
   if (IsPlaceholder(batch)) syncer_.RequireCheckpoint();
   syncer_.OnAppended(batch.size_bytes());

@@ -46,6 +46,11 @@ LogSyncer::LogSyncer(PartitionDirectory* directory, SegmentList* segments, int64
   UnloadIndexIfIdle();
 }
 
+int64_t LogSyncer::synced_offset() const {
+  if (!GapAwaitsCheckpoint()) return synced_.offset;
+  return std::min(synced_.offset, std::max(before_gap_, checkpoint_.end_offset));
+}
+
 int64_t LogSyncer::RecoveryTail() const {
   if (checkpoint_.end_offset >= 0) return checkpoint_.tail;
   return checkpoint_pending_ ? pending_.tail : INT64_MAX;
@@ -201,8 +206,10 @@ absl::StatusOr<PartitionLog::SyncWork> LogSyncer::BeginSync() {
   if (StartAwaitsName() || GapAwaitsCheckpoint()) directory_->MarkNamesUnsynced();
   SYNOD_RETURN_IF_ERROR(CollectNames(&work));
   if (CheckpointIsDue()) {
-    // Records do not wait for a checkpoint that does not fit: it stays due.
-    const absl::Status status = BeginCheckpoint(&work);
+    // A checkpoint that does not fit stays due. Only the records after a gap wait for it.
+    absl::Status status = BeginCheckpoint(&work);
+    if (absl::IsResourceExhausted(status) && GapAwaitsCheckpoint() && directory_->files()->space()->ReleaseBallast())
+      status = BeginCheckpoint(&work);
     if (!IsShortage(status)) SYNOD_RETURN_IF_ERROR(status);
   }
   directory_->MarkCollected();
@@ -243,7 +250,7 @@ absl::Status LogSyncer::ApplyStagedChange() {
   }
   RequireCheckpoint();
   if (!GapAwaitsCheckpoint()) return absl::OkStatus();
-  // Only the unusable checkpoint.new confirms the gap, and the next one would overwrite it after the acknowledgement.
+  // Only the unusable checkpoint.new confirms the gap, and the records after it wait for another.
   absl::Status status = SyncNow();
   if (status.ok()) status = WriteCheckpoint();
   return IsShortage(status) ? absl::OkStatus() : status;

@@ -36,6 +36,7 @@ class StagedChange {
 // Loop thread only. Invariants:
 // - Everything below synced_offset() is on the disk, in the segments or in the write-ahead log. A checkpoint covers
 //   only what is synced in the segments.
+// - synced_offset() passes a gap only with the checkpoint that confirms it, which a full disk may delay (B33).
 // - A sync that began before a truncation advances nothing: other data may have replaced what it covered.
 // - The checkpoint on the disk only moves to later versions of the state. Whoever changes the state calls OnChanged.
 class LogSyncer {
@@ -45,7 +46,7 @@ class LogSyncer {
             bool clean);
   LogSyncer(const LogSyncer&) = delete;
 
-  int64_t synced_offset() const { return synced_.offset; }
+  int64_t synced_offset() const;
   int64_t synced_start_offset() const { return std::min(synced_start_, segments_->state().start_offset); }
   // The end of the log when the checkpoint on the disk was written; -1 without a checkpoint.
   int64_t checkpoint_offset() const { return checkpoint_.end_offset; }
@@ -59,6 +60,9 @@ class LogSyncer {
   void CheckInvariants() const;
 
   void OnChanged() { ++version_; }
+  void BeforeAppend() {
+    if (!GapAwaitsCheckpoint()) before_gap_ = segments_->state().end_offset;
+  }
   void OnAppended(size_t bytes) {
     OnChanged();
     bytes_since_checkpoint_ += bytes;
@@ -131,6 +135,7 @@ class LogSyncer {
   SegmentList* const segments_;
   PartitionLog::SyncPoint synced_;
   int64_t flushed_offset_;                  // below it, the segments themselves are synced
+  int64_t before_gap_ = flushed_offset_;    // the log's end before the gaps that await a checkpoint
   int64_t shared_offset_ = -1;              // the end of the last entry in the write-ahead log; -1: that is flushed
   uint64_t version_ = 0;                    // counts changes of the state
   Checkpoint checkpoint_;                   // on the disk

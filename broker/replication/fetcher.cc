@@ -66,9 +66,21 @@ void Fetcher::TellWhenSynced(const Key& key, Followed* followed) {
     return;
   }
   Enter(key, followed, Phase::kSyncing);
-  followed->partition->Sync(scope_.Bind([this, key, turn = followed->turn] {
-    auto found = followed_.find(key);
-    if (found != followed_.end() && found->second.turn == turn) TellWhenSynced(key, &found->second);
+  const auto find = [this, key, turn = followed->turn] {
+    const auto found = followed_.find(key);
+    return found != followed_.end() && found->second.turn == turn ? &found->second : nullptr;
+  };
+  followed->partition->Sync(scope_.Bind([this, key, find] {
+    Followed* const synced = find();
+    if (synced == nullptr) return;
+    if (synced->partition->IsSynced() || !synced->partition->log()->checkpoint_due())
+      return TellWhenSynced(key, synced);
+    // The checkpoint that confirms a gap did not fit (B33). The other partitions do not wait for it.
+    Enter(key, synced, Phase::kPaused);
+    parts_.deadlines->After(kNoRoomPause, scope_.Bind([this, key, turn = synced->turn] {
+      const auto found = followed_.find(key);
+      if (found != followed_.end() && found->second.turn == turn) TellWhenSynced(key, &found->second);
+    }));
   }));
 }
 

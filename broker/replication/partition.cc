@@ -93,7 +93,12 @@ void Partition::Sync(absl::AnyInvocable<void()> done) {
 }
 
 void Partition::CheckpointIfDue() {
-  if (replica_log_.syncs().RequestCheckpoint()) Sync([this] { OnSynced(); });
+  // A sync leaves out the records after a gap if their checkpoint does not fit. Any later checkpoint adds them (B33).
+  if (replica_log_.syncs().RequestCheckpoint() || (!IsSynced() && log()->checkpoint_due())) {
+    Sync([this] { OnSynced(); });
+  } else if (leadership_.has_value() && high_watermark() < own_offset()) {
+    OnSynced();
+  }
 }
 
 // ---- invariants ----

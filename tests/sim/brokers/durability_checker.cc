@@ -27,11 +27,7 @@ std::string DurabilityChecker::Check(broker::replication::Replicas* replicas, bo
     const bool certain = !interrupted && (seen.certain || (!reopened && synced > seen.synced));
     // A reopened log counts only its checkpoint as synced, but a second crash must not take the rest.
     const int64_t kept = seen.certain && !rewritten ? std::min(seen.synced, end) : 0;
-    // Only a checkpoint confirms a batch that was copied after a gap (B33), and a full disk may have no room for it.
-    const bool unconfirmed = log.settings().compact && log.checkpoint_due() &&
-                             (seen.unconfirmed || partition->directory()->log_files()->space()->full());
-    seen = {std::max(unconfirmed ? 0 : synced, kept), end,        partition->rewrites(), checks_, certain,
-            std::max(seen.highest_end, end),          unconfirmed};
+    seen = {std::max(synced, kept), end, partition->rewrites(), checks_, certain, std::max(seen.highest_end, end)};
   });
   return wrong;
 }

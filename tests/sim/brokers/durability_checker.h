@@ -30,7 +30,6 @@ class DurabilityChecker {
     uint64_t check = 0;  // the last one at which it was open
     bool certain = false;
     int64_t highest_end = 0;
-    bool unconfirmed = false;  // a full disk has delayed the checkpoint that is due
   };
   std::map<std::pair<broker::TopicId, int32_t>, Seen> seen_;
   uint64_t checks_ = 0;

@@ -141,6 +141,36 @@ TEST_F(EnvironmentTest, RetentionEmptiesALogOnADiskThatAnotherProgramHasFilled) 
   EXPECT_EQ(h_.log->end_offset(), 2);
 }
 
+TEST_F(EnvironmentTest, ABatchAfterAGapIsNotSyncedUntilItsCheckpointFits) {
+  h_.settings.compact = true;
+  h_.Open();
+  Fill(1);
+  ASSERT_TRUE(h_.log->AppendAsFollower(Stamped(Batch(), 5, 1), h_.now).ok());
+  h_.disk.SetCapacity(h_.disk.used_bytes());
+  h_.Sync();
+  EXPECT_EQ(h_.log->synced_offset(), 1);
+  h_.disk.SetCapacity(sim::SimDisk::kUnlimited);
+  h_.Sync();
+  EXPECT_EQ(h_.log->synced_offset(), 6);
+  h_.Crash();
+  h_.Open();
+  EXPECT_EQ(h_.log->end_offset(), 6);
+}
+
+TEST_F(EnvironmentTest, TheCheckpointAfterAGapTakesTheBallastOfADiskThatAnotherProgramHasFilled) {
+  h_.settings.compact = true;
+  Fill(1);
+  OpenWatched(1 << 20);
+  ASSERT_TRUE(h_.log->AppendAsFollower(Stamped(Batch(), 5, 1), h_.now).ok());
+  h_.disk.Put("/other", std::string(*h_.disk.FreeSpace("/logs"), 'x'));
+  h_.Sync();
+  EXPECT_EQ(h_.log->synced_offset(), 6);
+  h_.Crash();
+  h_.disk.SetCapacity(sim::SimDisk::kUnlimited);
+  h_.Open();
+  EXPECT_EQ(h_.log->end_offset(), 6);
+}
+
 TEST_F(EnvironmentTest, ALogRecoversAndIsReadAndShortenedWithoutAFreeByte) {
   for (int i = 0; i < 8; ++i) h_.Append(Batch());
   h_.Crash(1, sim::CrashKind::kKeepAll);

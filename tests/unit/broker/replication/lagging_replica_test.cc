@@ -87,6 +87,31 @@ TEST_F(LaggingReplicaTest, B19AFollowerThatMissedARemovedTombstoneCopiesTheLogAg
   ExpectAllAgree();
 }
 
+TEST_F(LaggingReplicaTest, B29AFollowerIsNotInSyncUntilACheckpointConfirmsItsGap) {
+  EnableFeatures();
+  Write("kept", "kept value");
+  cluster_.Crash(3, sim::CrashKind::kKeepAll);
+  WriteUntilTombstonesExpire();
+  cluster_.Start(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(3) != nullptr; }));
+  // Another program fills the disk between the append of the fetched batches and their sync.
+  log::PartitionLog& log = *cluster_.Replica(3)->log();
+  std::string fetched;
+  ASSERT_TRUE(cluster_.Replica(1)->log()->Read(log.end_offset(), INT64_MAX, 1 << 20, true, &fetched).ok());
+  ASSERT_GT(BatchHeader::Decode(fetched).base_offset, log.end_offset());
+  ASSERT_TRUE(log.AppendAsFollower(fetched, cluster_.clock.WallMillis()).ok());
+  LogDirectory& directory = *cluster_.Replica(3)->directory();
+  directory.log_files()->space()->ReleaseBallast();
+  cluster_.disk(3).SetCapacity(0);
+  const uint64_t synced_files = directory.syncs()->files();
+  cluster_.Run(absl::Seconds(5));
+  EXPECT_EQ(cluster_.State()->isr.size(), 2u);
+  EXPECT_FALSE(cluster_.Replica(3)->IsSynced());
+  EXPECT_LT(directory.syncs()->files() - synced_files, 50u);
+  cluster_.disk(3).SetCapacity(sim::SimDisk::kUnlimited);
+  ExpectAllAgree();
+}
+
 TEST_F(LaggingReplicaTest, B32AnEpochThatTheLeaderHasCompactedAwayIsNoLoss) {
   EnableFeatures();
   const auto restart = [this](int32_t id) {
