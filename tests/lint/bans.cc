@@ -1,7 +1,10 @@
 // What code outside the adapters must not touch: the clock, chance, threads, files, the environment.
+#include <re2/re2.h>
+
 #include <algorithm>
 #include <regex>
 
+#include "coordinator/base/check.h"
 #include "tests/lint/lint.h"
 
 namespace synod::lint {
@@ -66,12 +69,17 @@ const std::vector<std::string_view> kDeterministic = {
 };
 
 struct Ban {
-  std::regex pattern;
+  const RE2& pattern;
   std::string_view what;
   std::string_view instead;
 };
 
-std::regex Pattern(const char* text) { return std::regex(text, std::regex::ECMAScript | std::regex::optimize); }
+// Each is compiled once and never freed.
+const RE2& Pattern(const char* text) {
+  const auto* pattern = new RE2(text);
+  SYNOD_CHECK(pattern->ok());
+  return *pattern;
+}
 
 const std::vector<Ban>& WorldBans() {
   static const auto* const kBans = new std::vector<Ban>{
@@ -112,7 +120,7 @@ std::vector<Finding> Match(const SourceFile& file, const std::vector<Ban>& bans)
     if (lines[i].empty() || lines[i].find_first_not_of(' ') == std::string::npos || lines[i].starts_with("#include"))
       continue;
     for (const Ban& ban : bans) {
-      if (std::regex_search(lines[i], ban.pattern)) {
+      if (RE2::PartialMatch(lines[i], ban.pattern)) {
         findings.push_back(
             {file.path, static_cast<int>(i + 1), std::string(ban.what) + ": " + std::string(ban.instead)});
       }
@@ -141,8 +149,8 @@ std::vector<Finding> CheckBans(const SourceFile& file) {
 
 std::vector<Finding> CheckHashOrder(const SourceFile& file, std::string_view header) {
   if (!StartsWithOneOf(file.path, kDeterministic)) return {};
-  static const std::regex kDeclaration = Pattern(R"(\b(?:flat|node)_hash_(?:map|set)<)");
-  static const std::regex kLoop = Pattern(R"(\bfor\s*\([^;]*[^:]:\s*\*?([\w.>-]*?)(\w+)\s*\))");
+  static const std::regex kDeclaration(R"(\b(?:flat|node)_hash_(?:map|set)<)");
+  static const std::regex kLoop(R"(\bfor\s*\([^;]*[^:]:\s*\*?([\w.>-]*?)(\w+)\s*\))");
   // Names of hash tables: the identifier behind the template's closing bracket.
   std::set<std::string> tables;
   const std::string code = BlankCommentsAndLiterals(file.text);

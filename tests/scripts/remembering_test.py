@@ -77,6 +77,15 @@ class Project:
         return ran - {"quick"}
 
 
+@pytest.fixture(autouse=True)
+def small_tools(tmp_path, monkeypatch):
+    """Every run hashes the tools on PATH, and these two are most of the bytes."""
+    (tmp_path / "bin").mkdir()
+    for name in ("node", "go"):
+        (tmp_path / "bin" / name).symlink_to("/bin/false")
+    monkeypatch.setenv("PATH", str(tmp_path / "bin"), prepend=os.pathsep)
+
+
 @pytest.fixture
 def project(tmp_path):
     project = Project(tmp_path / "first")
