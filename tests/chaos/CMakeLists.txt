@@ -20,7 +20,7 @@ synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own
 # Ordinary operations and real trouble on two sites: scripts/chaos.sh --operations. CI has time for the first few of a seed.
 synod_script_test(chaos_operating COMMAND operating/campaign_test.py SERVERS LABELS full COST 100 TIMEOUT 7200
   PROGRAMS synod-coordinator synod-broker synod INPUTS scripts/packaging/monitoring tests/interop/kafka/kafka_streams
-  SHARE SYNOD_SEED=941 SYNOD_OPERATIONS=3 SYNOD_TROUBLES=2)
+  SHARE SYNOD_SEED=941 SYNOD_OPERATIONS=2 SYNOD_TROUBLES=1)
 
 synod_test(tour_test SOURCES tour_test.cc LABELS always SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)

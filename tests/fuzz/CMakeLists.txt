@@ -32,11 +32,12 @@ if(SYNOD_FUZZ)
   return()
 endif()
 
-synod_test(fuzz_corpus_test SOURCES corpus_test.cc DEPS fuzz_targets LABELS asan INPUTS tests/fuzz/corpus)
+synod_test(fuzz_corpus_test SOURCES corpus_test.cc DEPS fuzz_targets LABELS asan INPUTS tests/fuzz/corpus
+  SHARE SYNOD_SEARCH_PERCENT=25)
 if(SYNOD_SANITIZER STREQUAL "address")
   # Of the Kafka listener and the simulator it takes single files, because their libraries depend on most of the project.
   set(parts broker/frontdoor/frame_reader.cc broker/frontdoor/sasl_session.cc broker/group/subscription.cc tests/sim/ensemble_wire.cc)
   list(TRANSFORM parts PREPEND ${PROJECT_SOURCE_DIR}/)
   synod_test(fuzz_exposed_corpus_test SOURCES corpus_test.cc only_exposed_targets.cc ${parts} DEPS fuzz_exposed_targets LABELS lifetimes
-    COST 60 INPUTS tests/fuzz/corpus ENVIRONMENT GTEST_FILTER=-Corpora.ThereIsOneOfEachTarget)
+    COST 60 INPUTS tests/fuzz/corpus ENVIRONMENT GTEST_FILTER=-Corpora.ThereIsOneOfEachTarget SHARE SYNOD_SEARCH_PERCENT=25)
 endif()

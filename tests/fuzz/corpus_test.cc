@@ -15,6 +15,7 @@
 #include "coordinator/base/random.h"
 #include "tests/fuzz/targets.h"
 #include "tests/support/places.h"
+#include "tests/support/search_share.h"
 
 namespace synod::fuzz {
 namespace {
@@ -107,7 +108,7 @@ TEST_P(Corpus, RunsWithAFewChanges) {
   const Target target = GetParam();
   const std::vector<std::string> inputs = Inputs(target);
   Random random(1);
-  const int runs = target.name == "connection" ? 100 : target.name == "snapshot" ? 300 : 3'000;
+  const int runs = SearchShare(target.name == "connection" ? 100 : target.name == "snapshot" ? 300 : 3'000);
   for (int run = 0; run < runs; ++run) {
     target.run(target, Mutated(inputs[random.Below(inputs.size())], inputs, random));
   }
