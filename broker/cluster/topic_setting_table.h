@@ -1,5 +1,5 @@
-// Kafka's topic settings, one row each: what they are called, what they may be, what they do here. docs/topics.md is
-// the same table for users.
+// Kafka's topic settings, one row each: what they are called, what they may be, what they do here. docs/topics.md and
+// docs/reference/topics.md have the same table for users.
 #pragma once
 
 #include <cstdint>

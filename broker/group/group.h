@@ -1,5 +1,5 @@
 // One consumer group: who is in it, and the rounds in which its members agree on who does what. Kafka's classic
-// protocol (KIP-62, 345, 394, 814; specs/kafka-protocol.md 16):
+// protocol (KIP-62, 345, 394, 814; specs: Kafka protocol, section 16):
 //
 //     Empty --join--> PreparingRebalance --all joined--> CompletingRebalance --leader's assignment is stored--> Stable
 //                        ^       |                               |                                              |

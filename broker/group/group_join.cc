@@ -1,4 +1,4 @@
-// How members come into a group, and how a round of joining ends (specs/kafka-protocol.md 16.3, 16.5).
+// How members come into a group, and how a round of joining ends (specs: Kafka protocol, 16.3, 16.5).
 #include <algorithm>
 #include <cstddef>
 #include <utility>

@@ -12,7 +12,7 @@
 namespace synod {
 
 // Sets up the process's log: lines to standard error, or to `file` if not empty, through a bounded queue on a thread of
-// its own that drops its oldest lines when full (faults.md R58). `level`: trace, debug, info, warn, error.
+// its own that drops its oldest lines when full (R58). `level`: trace, debug, info, warn, error.
 void InitLogging(const std::string& level, const std::string& file);
 // What stands at the beginning of every later line, behind the time.
 void SetLogPrefix(const std::string& prefix);

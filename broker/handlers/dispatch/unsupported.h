@@ -1,5 +1,5 @@
 // Answers for the Kafka features that Synod does not support. Each is the answer that makes clients give up at once and
-// say why (docs/cli.md lists what they show).
+// say why (docs/reference/compatibility.md lists what they show).
 #pragma once
 
 #include <cstdint>

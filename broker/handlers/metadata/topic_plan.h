@@ -27,7 +27,7 @@ struct TopicWish {
 };
 
 // How many replicas the cluster may still get: so many that it could not carry them would slow down every election and
-// restart (max.broker.partitions; brokers.md section 6, row 16). One object per request, so that its topics count
+// restart (max.broker.partitions; KIP-578). One object per request, so that its topics count
 // together.
 class PartitionBudget {
  public:

@@ -1,4 +1,4 @@
-// `synod import --from-zookeeper`: a live ZooKeeper tree, copied and then compared (docs/migration.md).
+// `synod import --from-zookeeper`: a live ZooKeeper tree, copied and then compared (docs/migration_offline.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// `export --zookeeper-snapshot`: writes a data directory that ZooKeeper starts from (docs/migration.md).
+// `export --zookeeper-snapshot`: writes a data directory that ZooKeeper starts from (docs/migration_back.md).
 #pragma once
 
 #include <string>

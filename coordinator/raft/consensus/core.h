@@ -6,7 +6,7 @@
 // in the log.
 //
 // Sources: Ongaro, "Consensus: Bridging Theory and Practice" (thesis), by section; the rules L1-L11 and D4-D10 of
-// docs/internals/architecture.md.
+// docs/internals/rules.md.
 #pragma once
 
 #include <cstdint>

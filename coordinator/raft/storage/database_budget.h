@@ -1,4 +1,4 @@
-// What the snapshot store may use (architecture.md section 6: fixed budgets, each a key).
+// What the snapshot store may use: fixed budgets, each with a configuration key.
 #pragma once
 
 #include <cstddef>

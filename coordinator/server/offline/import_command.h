@@ -1,4 +1,4 @@
-// `synod-coordinator --import-zookeeper`: founds an ensemble from ZooKeeper's files (docs/migration.md).
+// `synod-coordinator --import-zookeeper`: founds an ensemble from ZooKeeper's files (docs/migration_offline.md).
 #pragma once
 
 #include "coordinator/runtime/program/program.h"

@@ -1,5 +1,5 @@
 // The layer between the doors and the node: sessions as clients see them, order, reads, watches, liveness
-// (architecture.md, sections 3 and 4).
+// (docs/internals/architecture.md).
 //
 // One per server, on its loop. It turns requests into commands, hands them to the node, and answers when it sees them
 // applied here. It decides nothing that is replicated: everything of that kind is in the commands. No wire type, clock,

@@ -6,7 +6,7 @@
 //   /metrics  Prometheus text; ZooKeeper's names where they mean the same
 //   /slow     the latest slow operations, JSON, newest first
 //   /log/level  the log level; PUT changes it
-//   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/monitoring.md)
+//   /commands and /commands/NAME  ZooKeeper's AdminServer commands, JSON (docs/reference/metrics.md)
 //   /ui and /api/v1  the console (console/gateway.h)
 //
 // The access policy of the context's facts applies. A caller is known by its address, its certificate and its

@@ -91,7 +91,7 @@ TEST_F(ImageWatcherTest, GoesOnAfterTheServerWasAway) {
   EXPECT_TRUE(WaitUntil([&] { return Value("t") == "2"; }));
 }
 
-// Many partitions are read side by side (brokers.md, section 4: start to first ack).
+// Many partitions are read side by side, which shortens the time from a start to the first acknowledgement.
 TEST_F(ImageWatcherTest, ReadsManyPartitionsQuickly) {
 #ifdef __SANITIZE_THREAD__  // large messages of gRPC take minutes there
   constexpr int kTopics = 4, kPartitions = 100;

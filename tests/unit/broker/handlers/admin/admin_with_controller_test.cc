@@ -44,7 +44,7 @@ class AdminWithControllerTest : public AdminTest {
 TEST_F(AdminWithControllerTest, LargeTopicsAreLedInNoTime) {
   const absl::Duration start = loop_.now();
   ASSERT_EQ(Create(Creation("large", 3000, 3)).error_code, 0);
-  EXPECT_LT(loop_.now() - start, absl::Milliseconds(500)) << "brokers.md section 4: 1,000 partitions";
+  EXPECT_LT(loop_.now() - start, absl::Milliseconds(500)) << "1,000 partitions";
   EXPECT_TRUE(IsLed(broker().image, *topic("large")));
 }
 

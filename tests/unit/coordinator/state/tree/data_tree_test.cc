@@ -1,4 +1,4 @@
-// The semantics of each operation, by the sections of specs/zookeeper-protocol.md.
+// The semantics of each operation, by the sections of docs/internals/protocols.md.
 #include "coordinator/state/tree/data_tree.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-// Watches, by section 13 of specs/zookeeper-protocol.md.
+// Watches, by section 13 of docs/internals/protocols.md.
 #include "coordinator/state/watches/watch_table.h"
 
 #include <gmock/gmock.h>

@@ -137,7 +137,7 @@ TEST_F(TopicsTest, ErrorsOfAssignments) {
   EXPECT_EQ(topic("t")->partitions[1].replicas, (std::vector<BrokerId>{BrokerId(3), BrokerId(1)}));
 }
 
-// brokers.md section 6, row 16.
+// docs/internals/regressions.md, row 16 of the brokers.
 TEST_F(TopicsTest, CreationBeyondWhatBrokersCarryIsAPolicyViolation) {
   broker().options.max_broker_partitions = 10;  // 30 replicas in all
   MustCreate("a", 8, 3);
