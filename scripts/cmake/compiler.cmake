@@ -38,6 +38,15 @@ elseif(SYNOD_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
+# Debian's compiler does this by default, and conda-forge's does not. Each library on the list slows the start of a program.
+if(NOT SYNOD_SANITIZER)
+  add_link_options(LINKER:--as-needed)
+endif()
+
+# The C++ library of conda-forge is configured for a glibc without pthread_cond_clockwait. Its condition variables would convert a deadline of
+# the steady clock to a time of day, and so wake an hour late if the wall clock is set back by an hour.
+target_compile_definitions(synod_flags INTERFACE $<BUILD_INTERFACE:_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1>)
+
 # Each compiler and library version has warnings of its own, which must not stop a user's build.
 option(SYNOD_WERROR "Treat warnings as errors" OFF)
 if(SYNOD_WERROR)
@@ -66,6 +75,8 @@ if(SYNOD_SANITIZER STREQUAL "address")
   # These undefined-behaviour checks add code to every use of a pointer, which g++ is slow to compile. The product's libraries get the
   # first two back (targets.cmake), and the fuzzers, built with clang, keep all but vptr.
   target_compile_options(synod_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:-fno-sanitize=null,alignment,vptr,pointer-overflow,object-size>)
+  # The address sanitizer checks the same by calls as inline, with less code to compile.
+  target_compile_options(synod_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=asan-instrumentation-with-call-threshold=0>)
 elseif(SYNOD_SANITIZER STREQUAL "thread")
   target_compile_options(synod_flags INTERFACE -fsanitize=thread -Wno-maybe-uninitialized -Wno-tsan)
   target_link_options(synod_flags INTERFACE -fsanitize=thread)

@@ -4,7 +4,7 @@
 #   throwing   -O1 with exceptions; for such code if it uses a library that throws
 #   light      -Og with exceptions, and in build/release without line tables; for product code that mostly waits for the network or the user
 #   client     the build type's options with exceptions; for the client library
-#   test       no optimization; for test code
+#   test       no optimization, and line tables only with a sanitizer; for test code
 # The project throws nothing, and the cleanup code for exceptions is a fifth of the compile time, so the first two have none. Code that
 # includes nlohmann/json or CLI11 needs exceptions: the linker keeps one copy of each inline function, and a copy that was compiled
 # without them would abort where another library expects to catch.
@@ -43,11 +43,10 @@ set(SYNOD_COMMON_HEADERS
   <absl/container/flat_hash_map.h> <absl/functional/any_invocable.h> <absl/status/statusor.h> <absl/strings/str_cat.h>
   <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h> <absl/time/time.h>)
 
-# What unoptimized code gets in a sanitized tree. The address sanitizer checks the same by calls as inline, with half the code to
-# compile.
-set(SYNOD_UNOPTIMIZED -O0)
-if(SYNOD_SANITIZER STREQUAL "address" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  list(APPEND SYNOD_UNOPTIMIZED --param=asan-instrumentation-with-call-threshold=0)
+# Without the second option, g++ emits std::move and std::forward as a function for each type.
+set(SYNOD_UNOPTIMIZED -O0 $<$<CXX_COMPILER_ID:GNU>:-ffold-simple-inlines>)
+if(NOT SYNOD_SANITIZER)
+  list(APPEND SYNOD_UNOPTIMIZED $<$<CONFIG:Release>:-g0>)
 endif()
 
 # These passes of g++ take about a seventh of its time. The packages and benchmarks, which are built with SYNOD_LTO, keep them.

@@ -46,6 +46,11 @@ def the_programs_load_the_runtime_that_the_package_brings(work):
         equal(os.path.normpath(loaded), str(work / "root/usr/lib/synod/libstdc++.so.6"), program)
 
 
+def the_programs_time_their_waits_by_the_steady_clock(work):
+    for program in PROGRAMS:
+        contains(run("readelf", "--dyn-syms", "--wide", work / "root/usr/bin" / program), "pthread_cond_clockwait")
+
+
 def the_programs_are_stripped(work):
     for program in PROGRAMS:
         sections = run("readelf", "--sections", "--wide", work / "root/usr/bin" / program)
@@ -105,6 +110,7 @@ def main():
             (lintian_finds_no_error, ["lintian"]),
             (dependencies_are_computed, []),
             (the_programs_load_the_runtime_that_the_package_brings, []),
+            (the_programs_time_their_waits_by_the_steady_clock, []),
             (the_programs_are_stripped, []),
             (the_unpacked_package_runs_a_cluster_without_root, ["curl"]),
             (the_example_builds_with_find_package, []),
