@@ -13,6 +13,15 @@ int64_t SizeOfTree(const State& state) {
          static_cast<int64_t>(state.tree->node_count()) * kZnodeOverheadBytes;
 }
 
+// Empty if it is unknown.
+std::string AddressOf(const State& state, SessionId id) {
+  const sessions::Session* const session = state.sessions.Find(id);
+  if (session == nullptr) return {};
+  const access::IdentitySet& identities = state.identities.Get(session->identities());
+  const auto address = std::ranges::find(identities, "ip", &access::Identity::scheme);
+  return address == identities.end() ? std::string() : address->id;
+}
+
 }  // namespace
 
 bool Admission::Admit(const State& state, std::string_view command, interfaces::Shortage shortage) {
@@ -22,7 +31,12 @@ bool Admission::Admit(const State& state, std::string_view command, interfaces::
   GrowthBound bound = BoundGrowth(state, pending_, *decoded);
   if (Grows(decoded->operation) && bound.bytes >= 0) {
     if (shortage == interfaces::Shortage::kDisk) return false;
-    if (bound.bytes > 0 && !FitsReserve(state, bound)) return false;
+    const int64_t room = bound.bytes > 0 ? RoomAfter(state, bound) : 0;
+    if (room < 0) return false;
+    const bool is_lock = bound.bytes > 0 && bound.claim >= ReserveClaim::kLocks && !bound.ephemeral_owners.empty();
+    if (is_lock &&
+        !TakeLock(state, decoded->session, bound.bytes, bound.claim == ReserveClaim::kLocks ? room : INT64_MAX))
+      return false;
   }
   pending_.Add(bound);
   admitted_.emplace(command, std::move(bound));
@@ -30,13 +44,28 @@ bool Admission::Admit(const State& state, std::string_view command, interfaces::
 }
 
 // Each claim leaves a sixth of the reserve to the one before it, so that no client can keep brokers from recovering.
-bool Admission::FitsReserve(const State& state, const GrowthBound& bound) const {
-  if (bound.claim == ReserveClaim::kNone) return false;
+int64_t Admission::RoomAfter(const State& state, const GrowthBound& bound) const {
+  if (bound.claim == ReserveClaim::kNone) return -1;
   const int64_t at_limit = size_at_limit_.value_or(0);
   const int64_t reserve = std::max(kReserveBytesMin, at_limit / kReserveShare);
   const int64_t used = SizeOfTree(state) - at_limit + pending_.bytes();
   constexpr auto kParts = static_cast<int64_t>(ReserveClaim::kNone);
-  return used + bound.bytes <= reserve * (kParts - static_cast<int64_t>(bound.claim)) / kParts;
+  return reserve * (kParts - static_cast<int64_t>(bound.claim)) / kParts - used - bound.bytes;
+}
+
+// An address leaves a quarter of what it holds to the others (L14). Its locks are counted anew each time, because they
+// also go with deletions and with their sessions.
+bool Admission::TakeLock(const State& state, SessionId session, int64_t bytes, int64_t room) {
+  LockHolder& holder = lock_holders_[AddressOf(state, session)];
+  const auto locks_of = [&](SessionId id) { return state.tree->EphemeralCount(id) + pending_.EphemeralsOf(id); };
+  std::erase_if(holder.sessions, [&](SessionId id) { return locks_of(id) == 0; });
+  if (holder.sessions.empty()) holder.largest_lock_bytes = 0;
+  int64_t held = 0;
+  for (const SessionId id : holder.sessions) held += static_cast<int64_t>(locks_of(id)) * holder.largest_lock_bytes;
+  if (room < held / 4) return false;
+  holder.sessions.insert(session);
+  holder.largest_lock_bytes = std::max(holder.largest_lock_bytes, bytes);
+  return true;
 }
 
 void Admission::Forget(std::string_view command) {

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -36,14 +37,27 @@ class Admission {
   // The command has been applied, or will not be logged.
   void Forget(std::string_view command);
   // The next shortage has a new reserve.
-  void EndShortage() { size_at_limit_.reset(); }
+  void EndShortage() {
+    size_at_limit_.reset();
+    lock_holders_.clear();
+  }
 
  private:
-  bool FitsReserve(const State& state, const GrowthBound& bound) const;
+  // The sessions of one address that have taken locks from the reserve.
+  struct LockHolder {
+    std::set<SessionId> sessions;
+    int64_t largest_lock_bytes = 0;
+  };
+
+  // What remains of the reserve for the command's claim if it succeeds. It does not fit if that is negative.
+  int64_t RoomAfter(const State& state, const GrowthBound& bound) const;
+  // Notes the lock, unless the session's address holds so much that `room` must stay free for others.
+  bool TakeLock(const State& state, SessionId session, int64_t bytes, int64_t room);
 
   std::multimap<std::string, GrowthBound, std::less<>> admitted_;  // by the command's bytes
   PendingEffects pending_;
-  std::optional<int64_t> size_at_limit_;  // of the tree
+  std::optional<int64_t> size_at_limit_;            // of the tree
+  std::map<std::string, LockHolder> lock_holders_;  // by address
 };
 
 }  // namespace synod::statemachine

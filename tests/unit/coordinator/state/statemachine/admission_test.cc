@@ -203,7 +203,9 @@ TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  /
 
 TEST_F(AdmissionTest, ManyLocksOfSomeSessionsLeaveRoomForTheFirstOfAnotherAndForQuotas) {  // L11
   auto new_session = [this, connection = uint64_t{1}]() mutable {
-    return h_.Unary(CreateSessionOp{4000, 0, kPassword, ++connection, /*native=*/false}).grant.session;
+    ++connection;
+    const access::IdentitySet address = {{"ip", "10.0.1." + std::to_string(connection)}};
+    return h_.Unary(CreateSessionOp{4000, 0, kPassword, connection, /*native=*/false, address}).grant.session;
   };
   const CreateOp lock{"/d/lock-", std::string(1000, 'x'), CreateMode::kEphemeralSequential};
   const auto take_locks = [&] {
@@ -223,6 +225,30 @@ TEST_F(AdmissionTest, ManyLocksOfSomeSessionsLeaveRoomForTheFirstOfAnotherAndFor
   EXPECT_TRUE(Queue(CreateOp{"/zookeeper/quota/d"}));
   ApplyQueue();
   EXPECT_TRUE(Queue(CreateOp{"/controller", "1", CreateMode::kEphemeral}, h_.NewSession()));
+}
+
+TEST_F(AdmissionTest, TheSessionsOfOneAddressLeaveLocksToOthers) {  // L11, L14
+  auto new_session = [this, connection = uint64_t{1}](const char* address) mutable {
+    return h_.Unary(CreateSessionOp{4000, 0, kPassword, ++connection, /*native=*/false, {{"ip", address}}})
+        .grant.session;
+  };
+  const auto take_lock = [&](SessionId session, size_t bytes) {
+    const bool taken = Queue(CreateOp{"/d/lock-", std::string(bytes, 'x'), CreateMode::kEphemeralSequential}, session);
+    ApplyQueue();
+    return taken;
+  };
+  std::vector<SessionId> greedy;
+  for (const size_t bytes : {1800, 0}) {
+    while (take_lock(greedy.emplace_back(new_session("10.0.0.9")), bytes)) {
+      while (take_lock(greedy.back(), bytes)) {
+      }
+    }
+  }
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(take_lock(new_session("10.0.0.2"), 20)) << i;
+  EXPECT_FALSE(take_lock(greedy.back(), 0));
+  for (const SessionId session : greedy) Queue(CloseSessionOp{}, session);
+  ApplyQueue();
+  EXPECT_TRUE(take_lock(new_session("10.0.0.9"), 1800));
 }
 
 }  // namespace
