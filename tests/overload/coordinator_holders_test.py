@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import queue
 import sys
+import time
 
 import grpc
 import pytest
@@ -300,7 +301,9 @@ def test_a_full_tree_still_has_room_for_locks_and_quotas(site, held):
         assert locker.create("/lock", flags=wire.CONTAINER) == "Ok"
         assert locker.create("/lock/c-", b"host", flags=wire.EPHEMERAL_SEQUENTIAL) == "Ok"
         assert locker.create("/leader", b"host", flags=wire.EPHEMERAL) == "Ok"
-        assert locker.create("/more", b"data") != "Ok"
+        began = time.monotonic()
+        assert all(locker.create("/more", b"data") != "Ok" for _ in range(3))
+        assert time.monotonic() - began > 0.4, "a client that repeats a refused create is slowed down"
         with Grpc(server.port) as client:
             request = {"id": 1, "sequence": 1, "create": {"path": "/lock/g-", "mode": "EPHEMERAL_SEQUENTIAL"}}
             assert client.session(request)[1][-1]["reply"].get("error") is None

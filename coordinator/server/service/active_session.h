@@ -154,8 +154,14 @@ struct SessionDelay {
   uint64_t waiter = 0;      // its number in the gate; 0: none waits
   bool full = false;        // so many wait that the client is not read
   uint8_t login_steps = 0;  // that passed free of charge
-  // Of a ZooKeeper client whose latest ephemeral create has failed for a limit: when.
-  std::optional<absl::Duration> ephemeral_refused;
+
+  // The rest concerns ZooKeeper clients whose writes were refused for a limit. ApplyDispatcher notes the refusals.
+  struct Refusal {
+    absl::Duration at;
+    bool of_ephemeral = false;  // otherwise memory or disk space was short
+  };
+  std::optional<Refusal> refusal;               // until its next create of that kind
+  std::optional<absl::Duration> latch_refused;  // when the znode of a Curator LeaderLatch was refused
 };
 
 // What the read at the front of the queue waits for (L12). Changed only by ReadTurns. While the state is not kNone, no

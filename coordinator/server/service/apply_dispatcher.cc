@@ -1,10 +1,23 @@
 #include "coordinator/server/service/apply_dispatcher.h"
 
 #include <utility>
+#include <variant>
 
 #include "coordinator/base/log.h"
 
 namespace synod::service {
+namespace {
+
+// For RateGate, which paces the client's retries.
+void NoteRefusal(const statemachine::Command& command, tree::Error error, const Clock& clock, SessionDelay* delay) {
+  const bool of_ephemeral = error == tree::Error::kLimitExceeded;
+  if (!of_ephemeral && error != tree::Error::kRefusedMemory && error != tree::Error::kRefusedDisk) return;
+  delay->refusal = {clock.Monotonic(), of_ephemeral};
+  const auto* create = std::get_if<statemachine::CreateOp>(&command.operation);
+  if (of_ephemeral && create != nullptr && create->path.ends_with("-latch-")) delay->latch_refused = delay->refusal->at;
+}
+
+}  // namespace
 
 void ApplyDispatcher::OnCommand(const statemachine::Command& command, const statemachine::Outcome& outcome,
                                 const std::vector<tree::Event>& events) {
@@ -26,9 +39,9 @@ void ApplyDispatcher::DeliverOutcome(const statemachine::Command& command, const
     if (connection == nullptr) return;
     const ReplicatedSession& session = connection->session().replicated();
     if (session.generation != command.generation) return;
+    if (outcome.error != tree::Error::kOk && !outcome.repeated && !connection->options().numbers_own_writes)
+      NoteRefusal(command, outcome.error, deps_.clock, &connection->session().delay);
     if (outcome.error == tree::Error::kLimitExceeded && !outcome.repeated) {
-      if (!connection->options().numbers_own_writes)
-        connection->session().delay.ephemeral_refused = deps_.clock.Monotonic();
       if (const Tenant* tenant = connection->tenancy().OnEphemeralRefused())
         SLOG_WARN_LIMITED("refused a write: {}", LimitReached(*tenant, access::Resource::kEphemerals));
     }

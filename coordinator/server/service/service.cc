@@ -152,6 +152,7 @@ void Service::Impl::Sweep(absl::Duration now) {
   expiries.Advance();
   limit_changes.Sweep(now);
   tenants.Sweep(now);
+  rates.ReconnectRefusedLatches(now);
   load.Advance(now);
   if (!leader.node().LeadingAndCaughtUp()) return;
   if (std::optional<std::string> command = founding.TakeCommand(now)) leader.Submit(*std::move(command));

@@ -28,8 +28,8 @@ constexpr uint8_t kFreeLoginSteps = 8;
 
 // Curator's PersistentNode repeats a refused create at once, and each refusal is logged.
 constexpr absl::Duration kRefusalPause = absl::Milliseconds(250);
-// So long after a change of the limits, a client has had its chance to try again by itself.
-constexpr absl::Duration kReconnectDelay = absl::Seconds(5);
+// Also the least time between a refusal and the reconnect, so that a tenant at its limit is not disconnected often.
+constexpr absl::Duration kLatchCheckInterval = absl::Seconds(2);
 
 uint64_t DelayedBytes(const Request& request) { return sizeof(Request) + BytesOf(request.operation); }
 
@@ -48,11 +48,20 @@ bool IsLoginStep(const Operation& operation) {
   return std::holds_alternative<Authenticate>(operation) || (step != nullptr && step->error == tree::Error::kOk);
 }
 
+bool Repeats(const Operation& operation, const SessionDelay::Refusal& refusal) {
+  const auto is_refused = [&refusal](const auto& any) {
+    const auto* create = std::get_if<CreateOp>(&any);
+    return create != nullptr && (!refusal.of_ephemeral || statemachine::IsEphemeral(create->mode));
+  };
+  const auto* multi = std::get_if<statemachine::MultiOp>(&operation);
+  return multi == nullptr ? is_refused(operation) : std::ranges::any_of(multi->ops, is_refused);
+}
+
 }  // namespace
 
 // ---- arrival ----
 
-void RateGate::SubmitLimited(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
+void RateGate::Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
   ClientConnection* connection = deps_.connections.Find(id);
   if (connection == nullptr || connection->if_session() == nullptr || requests.empty())
     return deps_.pipeline.Submit(id, requests, confirmed_below);
@@ -60,6 +69,8 @@ void RateGate::SubmitLimited(ConnectionId id, absl::Span<Request> requests, Sequ
     Hold(*connection, waiters_.at(number), requests);
     return deps_.pipeline.Submit(id, {}, confirmed_below);
   }
+  if (!deps_.tenants.active() && !connection->session().delay.refusal)
+    return deps_.pipeline.Submit(id, requests, confirmed_below);
   const absl::Duration now = Now();
   std::optional<RateReservation> reservation;
   while (!requests.empty() && !reservation) {
@@ -105,15 +116,43 @@ std::optional<RateReservation> RateGate::Charge(ClientConnection& connection, co
   if (std::holds_alternative<CloseSession>(operation)) return std::nullopt;
   if (uint8_t& steps = connection.session().delay.login_steps; steps < kFreeLoginSteps && IsLoginStep(operation)) {
     ++steps;
-    return std::nullopt;
+    const auto* login = std::get_if<Authenticate>(&operation);
+    return login == nullptr ? std::nullopt : DelayOfLogin(connection, *login, now);
   }
   std::optional<RateReservation> reservation = Charge(connection.tenancy(), operation, now);
-  const auto* create = std::get_if<CreateOp>(&operation);
-  if (create == nullptr || !statemachine::IsEphemeral(create->mode)) return reservation;
-  const std::optional<absl::Duration> refused = std::exchange(connection.session().delay.ephemeral_refused, {});
-  if (!refused || now >= *refused + kRefusalPause) return reservation;
+  std::optional<SessionDelay::Refusal>& refusal = connection.session().delay.refusal;
+  if (!refusal || !Repeats(operation, *refusal)) return reservation;
+  const absl::Duration retry_at = refusal->at + kRefusalPause;
+  refusal.reset();
+  if (now >= retry_at) return reservation;
   if (!reservation) reservation.emplace();
-  reservation->ready_at = std::max(reservation->ready_at, *refused + kRefusalPause);
+  reservation->ready_at = std::max(reservation->ready_at, retry_at);
+  return reservation;
+}
+
+// A ZooKeeper client opens its session before it says who it is, so the session waits for its tenant's rate here. The
+// delay ends before the first heartbeat would be due.
+std::optional<RateReservation> RateGate::DelayOfLogin(ClientConnection& connection, const Authenticate& login,
+                                                      absl::Duration now) {
+  const ReplicatedSession* session = connection.session().if_replicated();
+  if (session == nullptr || session->resumed || connection.options().numbers_own_writes) return std::nullopt;
+  Tenancy joined;
+  joined.Bind(&deps_.tenants, connection.tenancy().identities(), /*broker=*/false);
+  joined.AddIdentities(Prove(login.credential).value_or(access::IdentitySet()));
+  absl::Duration delay;
+  for (const Tenancy::Share& share : joined.shares()) {
+    if (share.resource != access::Resource::kRequests ||
+        std::ranges::contains(connection.tenancy().shares(), share.tenant, &Tenancy::Share::tenant))
+      continue;
+    TenantAccount& account = share.account();
+    account.Refill(now);
+    if (account.balance >= 0) continue;
+    joined.RecordHit(share);
+    delay = std::max(delay, absl::Seconds(-account.balance / static_cast<double>(*account.limit)));
+  }
+  if (delay == absl::ZeroDuration()) return std::nullopt;
+  RateReservation reservation;
+  reservation.ready_at = now + std::min(delay, connection.session().timeout / 8);
   return reservation;
 }
 
@@ -272,24 +311,22 @@ void RateGate::SetLimits(std::shared_ptr<const access::TenantLimits> limits) {
   deps_.tenants.SetLimits(std::move(limits));
   ever_limited_ |= deps_.tenants.active();
   ArmTimer();
-  deps_.connections.ForEachSession([this](ClientConnection& connection) {
-    const std::optional<absl::Duration> refused = connection.session().delay.ephemeral_refused;
-    if (!refused) return;
-    deps_.host.loop->PostAfter(kReconnectDelay,
-                               deps_.scope.Bind([this, id = connection.id()] { ReconnectIfRefused(id); }));
-  });
 }
 
-// Curator's LeaderLatch gives up after a refusal, and tries again only when it has reconnected.
-void RateGate::ReconnectIfRefused(ConnectionId id) {
-  ClientConnection* connection = deps_.connections.Find(id);
-  if (connection == nullptr || !connection->session().delay.ephemeral_refused) return;
-  for (const Tenancy::Share& share : connection->tenancy().shares()) {
-    if (share.resource == access::Resource::kEphemerals &&
-        deps_.host.state_machine->EphemeralsOfTenant(share.tenant->name) >= *share.account().limit)
+void RateGate::ReconnectRefusedLatches(absl::Duration now) {
+  if (!ever_limited_ || now - latches_checked_at_ < kLatchCheckInterval) return;
+  latches_checked_at_ = now;
+  const auto is_full = [this](const Tenancy::Share& share) {
+    return share.resource == access::Resource::kEphemerals &&
+           deps_.host.state_machine->EphemeralsOfTenant(share.tenant->name) >= *share.account().limit;
+  };
+  deps_.connections.ForEach([&](ClientConnection& connection) {
+    if (connection.if_session() == nullptr) return;
+    const std::optional<absl::Duration> refused = connection.session().delay.latch_refused;
+    if (!refused || now - *refused < kLatchCheckInterval || std::ranges::any_of(connection.tenancy().shares(), is_full))
       return;
-  }
-  deps_.lifecycle.Close(*connection, CloseReason::kResume, "the limit that refused its ephemeral znode was raised");
+    deps_.lifecycle.Close(connection, CloseReason::kResume, "there is room now for the znode of its LeaderLatch");
+  });
 }
 
 void RateGate::Stop() {

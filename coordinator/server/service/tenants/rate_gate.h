@@ -40,14 +40,14 @@ class RateGate {
   explicit RateGate(const Dependencies& deps) : deps_(deps) {}
 
   // As in Service.
-  void Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below) {
-    if (!ever_limited_) return deps_.pipeline.Submit(id, requests, confirmed_below);
-    SubmitLimited(id, requests, confirmed_below);
-  }
+  void Submit(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below);
   void Call(CallRequest&& call, CallDone done);
 
   // Gives the TenantTable new limits, under which everything that waits is charged again.
   void SetLimits(std::shared_ptr<const access::TenantLimits> limits);
+  // Call periodically. Curator's LeaderLatch gives up after a refusal, and tries again only when it has reconnected.
+  // So this disconnects such a client once its tenant has room.
+  void ReconnectRefusedLatches(absl::Duration now);
   // Call after the connections are closed and the LeaderChannel has stopped, so that UnaryCalls fails the delayed
   // calls.
   void Stop();
@@ -73,10 +73,11 @@ class RateGate {
   };
 
   absl::Duration Now() const { return deps_.host.clock->Monotonic(); }
-  void SubmitLimited(ConnectionId id, absl::Span<Request> requests, Sequence confirmed_below);
   // nullopt: the request may pass now.
   std::optional<RateReservation> Charge(ClientConnection& connection, const Operation& operation, absl::Duration now);
   std::optional<RateReservation> Charge(Tenancy& tenancy, const Operation& operation, absl::Duration now);
+  std::optional<RateReservation> DelayOfLogin(ClientConnection& connection, const Authenticate& login,
+                                              absl::Duration now);
   void Hold(ClientConnection& connection, Waiter& waiter, absl::Span<Request> requests);
   void UpdateFlow(ClientConnection& connection, const Waiter& waiter);
 
@@ -90,13 +91,13 @@ class RateGate {
   void PassDueRequests(ClientConnection& connection, Waiter& waiter, absl::Duration now);
   void SendHeartbeat(ClientConnection& connection, Waiter& waiter, absl::Duration now);
   void Refund(Waiter& waiter);
-  void ReconnectIfRefused(ConnectionId id);
 
   const Dependencies deps_;
   std::map<uint64_t, Waiter> waiters_;  // by number
   std::set<std::pair<absl::Duration, uint64_t>> schedule_;
   bool stopped_ = false;
-  bool ever_limited_ = false;  // a session may still wait, or remember a refusal, when the last limit is gone
+  bool ever_limited_ = false;  // a session may still remember a refusal when the last limit is gone
+  absl::Duration latches_checked_at_;
   uint64_t next_number_ = 1;
   uint64_t bytes_ = 0;  // of all waiters
   absl::Duration timer_at_ = absl::InfiniteDuration();

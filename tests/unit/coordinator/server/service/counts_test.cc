@@ -293,9 +293,12 @@ TEST(CountLimits, EphemeralsAreCountedExactlyInPipelinesMultisAndTxns) {
   w.ApplyAll();
   EXPECT_THAT(door.Take(), ElementsAre("reply 1 Ok", "reply 2 NodeExists", "reply 3 Ok", "reply 4 LimitExceeded",
                                        "reply 5 NodeExists", "reply 6 Ok", "reply 7 Ok"));
+  const auto pause_after_refusal = [&w] { w.AdvanceAcknowledged(absl::Milliseconds(250)); };
+  pause_after_refusal();
   EXPECT_EQ(ErrorOfRequest(w, door, MultiOp{{Ephemeral("/2"), Ephemeral("/3")}}), kAtLimit);
   EXPECT_EQ(ErrorOfRequest(w, door, TxnOp{{}, {Ephemeral("/2"), Ephemeral("/3")}, {}}), kAtLimit);
   EXPECT_EQ(ErrorOfRequest(w, door, TxnOp{{}, {Ephemeral("/2")}, {Ephemeral("/2"), Ephemeral("/3")}}), ErrorCode::kOk);
+  pause_after_refusal();
   EXPECT_EQ(ErrorOfRequest(w, door, MultiOp{{Delete("/2"), Ephemeral("/3")}}), ErrorCode::kOk);
   EXPECT_EQ(ErrorOfRequest(w, ArriveFrom(w, kSmallHost), Ephemeral("/other")), ErrorCode::kOk);
   const TenantUsage::Use use = UseOfTenant(w, "default:10.0.0.1", access::Resource::kEphemerals);
@@ -305,7 +308,7 @@ TEST(CountLimits, EphemeralsAreCountedExactlyInPipelinesMultisAndTxns) {
   FakeDoor& neighbor = ArriveFrom(w, kBigHost);
   EXPECT_EQ(ErrorOfRequest(w, neighbor, Ephemeral("/4")), kAtLimit);
   ErrorOfRequest(w, door, CloseSession{});
-  w.AdvanceAcknowledged(absl::Milliseconds(250));  // the pause after a refusal
+  pause_after_refusal();
   EXPECT_EQ(ErrorOfRequest(w, neighbor, Ephemeral("/4")), ErrorCode::kOk);
 }
 
@@ -394,22 +397,45 @@ TEST(CountLimits, OnlyAResumedSessionHasWatchesToRestore) {
   EXPECT_EQ(ErrorOfRequest(w, ArriveFrom(w, kBigHost, World::Resume(door)), two), ErrorCode::kOk);
 }
 
-TEST(CountLimits, ARefusedClientIsSlowedDownAndReconnectedWhenTheLimitIsRaised) {
+void PassTenths(World& w, int tenths) {
+  for (; tenths > 0; --tenths, w.ApplyAll()) w.AdvanceAcknowledged(absl::Milliseconds(100));
+}
+
+TEST(CountLimits, ARefusedCreateIsNotRepeatedAtOnce) {
   World w;
   w.Lead();
   LimitCount(w, "default", access::Resource::kEphemerals, 0);
-  const auto pass = [&w](int tenths) {
-    for (; tenths > 0; --tenths, w.ApplyAll()) w.AdvanceAcknowledged(absl::Milliseconds(100));
-  };
-  FakeDoor& door = ArriveFrom(w, kBigHost, World::NewSession(absl::Seconds(20)));
-  EXPECT_EQ(ErrorOfRequest(w, door, Ephemeral("/1")), kAtLimit);
-  ErrorOfRequest(w, door, Ephemeral("/1"));
-  EXPECT_TRUE(door.replies.empty());
-  pass(4);
-  EXPECT_EQ(door.replies.size(), 1u);
-  w.ApplyOther(statemachine::SetSettingOp{std::string(statemachine::kTenantLimitsSetting), ""});
-  pass(51);
-  EXPECT_EQ(door.closed, CloseReason::kResume);
+  for (const Operation& create : {Operation(Ephemeral("/1")), Operation(statemachine::MultiOp{{Ephemeral("/1")}})}) {
+    FakeDoor& door = ArriveFrom(w, kBigHost, World::NewSession(absl::Seconds(20)));
+    ErrorOfRequest(w, door, create);
+    EXPECT_EQ(door.replies.size(), 1u);
+    ErrorOfRequest(w, door, create);
+    EXPECT_TRUE(door.replies.empty());
+    PassTenths(w, 4);
+    EXPECT_EQ(door.replies.size(), 1u);
+  }
+}
+
+TEST(CountLimits, OnlyARefusedLatchIsReconnectedWhenThereIsRoom) {
+  for (const bool lifted : {true, false}) {
+    World w;
+    w.Lead();
+    LimitCount(w, "default", access::Resource::kEphemerals, 1);
+    FakeDoor& latch = ArriveFrom(w, kBigHost, World::NewSession(absl::Seconds(20)));
+    FakeDoor& lock = ArriveFrom(w, kBigHost, World::NewSession(absl::Seconds(20)));
+    EXPECT_EQ(ErrorOfRequest(w, lock, Ephemeral("/held")), ErrorCode::kOk);
+    EXPECT_EQ(ErrorOfRequest(w, lock, Ephemeral("/_c_1-lock-")), kAtLimit);
+    EXPECT_EQ(ErrorOfRequest(w, latch, Ephemeral("/_c_1-latch-")), kAtLimit);
+    PassTenths(w, 5);
+    EXPECT_EQ(ErrorOfRequest(w, latch, Ephemeral("/other")), kAtLimit);
+    PassTenths(w, 50);
+    EXPECT_FALSE(latch.closed);
+    if (lifted) w.ApplyOther(statemachine::SetSettingOp{std::string(statemachine::kTenantLimitsSetting), ""});
+    if (!lifted) ErrorOfRequest(w, lock, statemachine::DeleteOp{"/held"});
+    PassTenths(w, 25);
+    EXPECT_EQ(latch.closed, CloseReason::kResume);
+    EXPECT_FALSE(lock.closed);
+  }
 }
 
 TEST(CountLimits, AClientThatAuthenticatesLateGainsNothingByReconnecting) {

@@ -221,6 +221,20 @@ TEST_F(Rates, AnIdentityCountsFromItsAuthenticateOn) {
   EXPECT_THAT(second.Take(), ElementsAre("reply 1 Ok", "reply 2 Ok")) << "logins pass, and lift nothing";
 }
 
+TEST_F(Rates, TheLoginOfANewZooKeeperSessionWaitsForItsTenant) {
+  Store({LimitOf("digest:app", 5)});
+  int logins = 0;
+  FakeDoor* waiting = nullptr;
+  for (int step = 0; step < 40; ++step) {
+    if (waiting == nullptr) w_.Submit(*(waiting = &Client(false)), {Read(1, Authenticate{{"digest", "app:x"}})});
+    Pass(absl::Milliseconds(50));
+    if (waiting->replies.empty()) continue;
+    ++logins;
+    waiting = nullptr;
+  }
+  EXPECT_THAT(logins, AllOf(Ge(9), Le(12)));
+}
+
 // L16
 TEST_F(Rates, BrokersAndAdministratorsAreExemptUnlessNamed) {
   Store({LimitOf("ip:10.0.0.0/8", 1), LimitOf("digest:kafka", 1)});
@@ -300,6 +314,11 @@ TEST_F(Rates, BatchesAndLargeReadsCountByTheirSize) {
   EXPECT_THAT(charge(GetData{"/p"}), ElementsAre(3, 0));
   EXPECT_THAT(charge(GetChildren{"/p"}), ElementsAre(3, 0));
   EXPECT_THAT(charge(MultiRead{{GetChildren{"/p"}, GetChildren{"/p"}}}), ElementsAre(6, 0));
+  GetChildren with_data{"/"};
+  with_data.child_data = true;
+  EXPECT_THAT(charge(with_data), ElementsAre(3, 0));
+  EXPECT_THAT(charge(List{.path = "/", .with_data = true}), ElementsAre(3, 0));
+  EXPECT_THAT(charge(List{.path = "/", .after = "p", .with_data = true}), ElementsAre(1, 0));
 }
 
 // L16
