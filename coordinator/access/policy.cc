@@ -65,12 +65,13 @@ constexpr OperationGroup kOperationTable[] = {
      "GET:/api/v1/topic/tail GET:/api/v1/groups GET:/api/v1/group GET:/api/v1/topic/record GET:/api/v1/topic/offsets "
      "GET:/api/v1/topic/consumers GET:/api/v1/traffic GET:/api/v1/transactions GET:/api/v1/acls "
      "GET:/api/v1/links GET:/api/v1/link GET:/api/v1/users GET:/api/v1/quotas GET:/api/v1/setting/value "
-     "GET:/api/v1/broker/settings GET:/api/v1/limits"},
+     "GET:/api/v1/broker/settings GET:/api/v1/limits GET:/api/v1/time GET:/api/v1/schemas GET:/api/v1/schema"},
     // The brokers see the console's identity, not the visitor's.
     {Channel::kHttpRoute, Requirement::kAdministrator,
      "POST:/api/v1/topic POST:/api/v1/topic/settings POST:/api/v1/topic/records POST:/api/v1/group/offsets "
      "DELETE:/api/v1/topic POST:/api/v1/topic/partitions DELETE:/api/v1/topic/records POST:/api/v1/topic/election "
-     "DELETE:/api/v1/group DELETE:/api/v1/transaction POST:/api/v1/broker/settings"},
+     "DELETE:/api/v1/group DELETE:/api/v1/transaction POST:/api/v1/broker/settings POST:/api/v1/acls "
+     "DELETE:/api/v1/acls"},
     // Expiry deletes ephemeral znodes whatever their ACLs say.
     {Channel::kHttpRoute, Requirement::kAdministrator, "DELETE:/api/v1/session"},
 

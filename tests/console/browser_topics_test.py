@@ -102,8 +102,14 @@ def records_are_read_from_the_end_an_offset_or_a_time(state):
     see_column(browser, "Records", 1, ["57", "58", "59"])
     browser.open(state.server, "/ui/topic", name="orders", tab="records", time=FIRST_TIME_MS + 58_000)
     see_column(browser, "Records", 4, ["order 58", "order 59"])
-    browser.click("button", "Show")
-    equal(browser.location()[1]["time"], str(FIRST_TIME_MS + 58_000), "the time after a pass through the form")
+    browser.fill("Time", "soon", Keys.ENTER)
+    browser.see('"soon" is not a time')
+    browser.fill("Time", "2096-10-02 16:07:39+09:00", Keys.ENTER)
+    browser.see("Reading from 2096-10-02 07:07:39 UTC")
+    see_column(browser, "Records", 4, ["order 59"])
+    browser.fill("Time", "2h ago")
+    browser.fill("Search in values", "order 58", Keys.ENTER)
+    see_column(browser, "Records", 4, ["order 58"])
 
 
 @checked
@@ -127,7 +133,7 @@ def a_time_means_the_same_when_it_is_pasted_into_synod(state):
         browser.driver.execute_cdp_cmd("Emulation.setTimezoneOverride", {"timezoneId": zone})
         browser.open(state.server, "/ui/topic", name="orders", tab="records", time=FIRST_TIME_MS + 58_000)
         browser.wait(lambda shown=shown: column(browser, "Records", 2)[:1] == [shown], f"the time {shown}")
-        browser.see(f"Time ({zone})")
+        equal(Api(state.server).get("/time", text=browser.value("Time")), {"time_ms": FIRST_TIME_MS + 58_000}, "the time in the form")
         read = state.site.synod("--brokers", state.bootstrap, "consume", "orders", "--from", shown, "--until-end").stdout
         equal(read, "order 58\norder 59\n", f"the records from {shown}")
 
@@ -312,6 +318,11 @@ def an_administrator_creates_a_topic_produces_and_repairs_a_group(state):
     browser.click("link", GROUP)
     change("Reset offsets", "Reset offsets", "will skip 0 offsets and read 1 offset again")
     see_column(browser, "Offsets", 5, ["1"])
+    browser.click("button", "Reset offsets")
+    browser.choose("Reset to", "A time")
+    browser.fill("Time", "2096-10-02", Keys.ENTER)
+    for shown in "will skip 1 offset", "from 2096-10-02 00:00:00 UTC on":
+        browser.see(shown, within=("dialog", "Confirm the change"))
     equal(browser.script("return document.querySelectorAll('main img').length"), 0, "elements made from names and values")
 
 

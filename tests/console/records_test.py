@@ -5,6 +5,7 @@ import json
 import os
 import random
 import sys
+import time
 import types
 
 from kafka import KafkaAdminClient, TopicPartition
@@ -232,10 +233,20 @@ def settings_take_the_units_of_synod(state):
     state.admin.fails(400, "BadArguments", "POST", "/topic/settings", json.dumps({"retention.ms": "7 dais"}), name="events")
 
 
+def times_are_read_as_synod_reads_them(state):
+    for typed in "2026-12-19 08:30", "2026-12-19T09:30:00+01:00", "@1797669000", "1797669000000":
+        equal(state.api.get("/time", text=typed), {"time_ms": 1_797_669_000_000}, typed)
+    for typed in "2h ago", "-2h":
+        before, answer = time.time(), state.api.get("/time", text=typed)
+        check(int(before) <= answer["time_ms"] / 1000 + 7200 <= time.time(), f"{typed} is {answer}")
+    for typed in "04-01-27", "-10":
+        state.api.fails(400, "BadArguments", "GET", "/time", text=typed)
+
+
 if __name__ == "__main__":
     sys.exit(main("console-records", (setup, [
         pages_hold_every_record_once_in_both_directions, a_search_finds_what_synod_consume_finds, a_search_in_json_ignores_escapes,
         a_search_stops_at_its_limit_and_large_records_are_read_whole, changes_need_the_key_and_an_administrator,
         a_topic_is_created_changed_and_written_to, offsets_are_reset_only_without_members, disks_transactions_and_traffic_are_shown,
         traffic_is_known_to_a_console_that_was_not_watching, settings_take_the_units_of_synod,
-        a_group_counts_the_topics_that_are_not_listed])))
+        a_group_counts_the_topics_that_are_not_listed, times_are_read_as_synod_reads_them])))

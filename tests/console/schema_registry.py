@@ -36,6 +36,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.command == "POST":
             return self.answer(200, registry.register(parts[1], body))
         match parts:
+            case ["subjects"]:
+                found = [sorted({entry["subject"] for entry in registry.entries})]
+            case ["subjects", subject, "versions"]:
+                versions = [entry["version"] for entry in registry.entries if entry["subject"] == subject]
+                found = [versions] if versions else []
+            case ["subjects", subject, "versions", "latest"]:
+                found = [entry for entry in reversed(registry.entries) if entry["subject"] == subject]
             case ["schemas", "ids" | "guids", key]:
                 found = [entry for entry in registry.entries if key in (str(entry["id"]), entry["guid"])]
             case ["subjects", subject, "versions", version]:

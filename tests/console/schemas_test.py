@@ -124,6 +124,24 @@ def chromium_shows_and_finds_json(state):
     equal([row[4] for row in browser.rows("Records")], ["12 B with schema ID 12345 pay-1", "14 B with schema ID 12345 pay-2"])
 
 
+@checked
+def the_console_shows_subjects_and_their_versions(state):
+    browser, subject = state.browser, "<b>a/b?"
+    first, latest = (state.registry.register(subject, schema) for schema in (
+        {"schema": '"int"'}, {"schema": "message M {\n  // <img src=x>\n}", "schemaType": "PROTOBUF"}))
+    browser.open(state.server, "/ui/topics")
+    browser.click("link", "Schemas")
+    browser.click("link", subject)
+    browser.see("message M { // <img src=x> }", within=("group", "Text"))
+    browser.see(f"Schema ID {latest['id']} Format PROTOBUF", within=("region", "Schema"))
+    browser.choose("Version", "1")
+    browser.see(f"Schema ID {first['id']} Format AVRO", within=("region", "Schema"))
+    equal(state.api.get("/schema", subject=subject, version=1)["schema"]["text"], '"int"')
+    state.api.fails(404, "NotFound", "GET", "/schema", subject=subject, version=3)
+    state.registry.register("malformed", {"schema": '"int"', "schemaType": [7]})
+    check("does not answer like" in state.api.fails(503, "Unavailable", "GET", "/schema", subject="malformed")["error"], "the reason")
+
+
 def schemas_as_registries_return_them_are_read(state):
     prefix = state.registry.prefix
     prefix("common/id.proto", 'syntax = "proto2"; package c; message Id { required int64 n = 1; }', schemaType="PROTOBUF")
@@ -254,4 +272,4 @@ if __name__ == "__main__":
         no_record_harms_the_server_or_the_next_record, the_decoder_is_confined_and_replaced, a_failing_registry_leaves_the_bytes_and_the_id,
         a_registry_may_need_tls_with_a_client_certificate, a_search_names_what_it_could_not_decode, the_manuals_application_runs,
         every_built_in_type_reads_as_in_googles_library, the_console_shows_and_finds_times_as_text,
-        an_encrypted_payload_is_named_as_a_reason])))
+        an_encrypted_payload_is_named_as_a_reason, the_console_shows_subjects_and_their_versions])))

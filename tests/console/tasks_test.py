@@ -157,6 +157,7 @@ def change(browser, title, action, shown, **fields):
     browser.click("button", "Review")
     browser.see(shown, within=("dialog", "Confirm the change"))
     check("u{a}" not in browser.text(), "a line feed is shown as an escape")
+    check("`" not in browser.text(), "a command is shown in backticks")
     browser.click("button", action, within=("dialog", "Confirm the change"))
     browser.see_no("Confirm the change")
 
@@ -199,7 +200,19 @@ def the_console_changes_topics_groups_and_brokers(state):
     state.synod("topic", "acl", "add", "--topic", "<b>", "--deny-principal", "User:eve", "--operation", "Read")
     until(state, "/acls", lambda body: body["acls"])
     browser.click("link", "Kafka ACLs")
-    browser.wait(lambda: browser.rows("ACLs") == [["Topic", "<b>", "User:eve", "Deny", "Read", "*"]], "the ACL")
+    browser.wait(lambda: browser.rows("ACLs") == [["Topic", "<b>", "User:eve", "Deny", "Read", "*", "Remove"]], "the ACL")
+    change(browser, "Add ACL", "Add ACL", "User:eve", Name="<b>", Principal="User:eve")
+    browser.wait(lambda: sorted(row[3] for row in browser.rows("ACLs")) == ["Allow", "Deny"], "the new ACL")
+    browser.fill("Filter acls", "Deny")
+    change(browser, "Remove ACL", "Remove ACL", "gain access")
+    browser.see("No row matches")
+    (acl,) = state.api.get("/acls")["acls"]
+    equal(acl, {"resource_type": "Topic", "name": "<b>", "prefixed": False, "principal": "User:eve", "permission": "Allow",
+                "operation": "Read", "host": "*"})
+    state.admin.fails(404, "NotFound", "DELETE", "/acls", **{**acl, "prefixed": True})
+    for wrong in {"host": None}, {"operation": "Any"}:
+        state.admin.fails(400, "BadArguments", "DELETE", "/acls", **{**acl, **wrong})
+    has(state.admin.fails(400, "BadArguments", "POST", "/acls", **{**acl, "principal": "eve"})["error"], "User:NAME")
     state.synod("user", "add", "<b>eve", stdin="secret\n", admin=True)
     state.synod("user", "quota", "--default-user", "--client-id", "batch", "--produce", "5M", admin=True)
     until(state, "/quotas", lambda body: {"user": None, "client-id": "batch"} in [quota["entity"] for quota in body["quotas"]])
@@ -207,9 +220,12 @@ def the_console_changes_topics_groups_and_brokers(state):
     browser.click("link", "Users and quotas")
     browser.wait(lambda: "<b>eve" in [row[0] for row in browser.rows("Users")], "the user")
     browser.wait(lambda: ["default", "batch", "5 MiB/s"] in [row[:3] for row in browser.rows("Quotas")], "the quota")
-    audited(state, "DeleteRecords", "CreatePartitions", "DeleteGroups", "DeleteTopics")
+    audited(state, "DeleteRecords", "CreatePartitions", "DeleteGroups", "DeleteTopics", "CreateAcls", "DeleteAcls")
+    browser.open(state.server, "/ui/schemas")
+    browser.see("no schema registry is configured")
     for method, path in (("DELETE", "/topic"), ("DELETE", "/group"), ("DELETE", "/topic/records"), ("DELETE", "/transaction"),
-                         ("POST", "/topic/partitions"), ("POST", "/topic/election"), ("POST", "/broker/settings")):
+                         ("POST", "/topic/partitions"), ("POST", "/topic/election"), ("POST", "/broker/settings"), ("POST", "/acls"),
+                         ("DELETE", "/acls")):
         state.api.fails(401, "Unauthenticated", method, path, name="made")
     create(state, "named")
     state.admin.fails(400, "BadArguments", "POST", "/topic/settings", json.dumps({"retention.mss": None}), name="named")

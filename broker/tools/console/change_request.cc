@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/model/setting_units.h"
 #include "broker/tools/console/changes.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -54,6 +55,33 @@ std::optional<int64_t> NumberMember(const Json& object, const char* member, uint
 
 absl::Status MissingParameter(const char* name) {
   return absl::InvalidArgumentError(absl::StrCat("the parameter ", name, " is required"));
+}
+
+template <typename Value>
+absl::StatusOr<Value> ReadAclPart(Parameters& parameters, const char* name,
+                                  std::optional<Value> (*named)(std::string_view), const char* examples) {
+  const std::string text = parameters.RequiredText(name);
+  if (const std::optional<Value> value = named(text)) return *value;
+  return absl::InvalidArgumentError(
+      absl::StrCat("the ", name, " \"", Printable(text), "\" is unknown; give one such as ", examples));
+}
+
+// Every part is required, because a filter that lacks one would remove more than one ACL.
+absl::StatusOr<Change> ReadAclChange(Parameters& parameters, const char* request,
+                                     absl::Status (*apply)(Cluster&, const kafka::Acl&)) {
+  namespace acls = broker::access;
+  const auto type = ReadAclPart(parameters, "resource_type", acls::ResourceTypeNamed, "Topic or Group");
+  const auto operation = ReadAclPart(parameters, "operation", acls::OperationNamed, "Read or Write");
+  const auto permission = ReadAclPart(parameters, "permission", acls::PermissionNamed, "Allow or Deny");
+  const auto pattern = parameters.Flag("prefixed") ? acls::PatternType::kPrefixed : acls::PatternType::kLiteral;
+  const std::string name = parameters.RequiredText("name"), principal = parameters.RequiredText("principal"),
+                    host = parameters.RequiredText("host");
+  for (const absl::Status& status : {type.status(), operation.status(), permission.status()})
+    SYNOD_RETURN_IF_ERROR(status);
+  const kafka::Acl acl{*type, pattern, name, principal, host, *operation, *permission};
+  return Change{request, acls::ResourcePattern{*type, pattern, name}.ToString(),
+                acls::AclEntry{principal, host, *operation, *permission}.ToString(),
+                [=](Cluster& cluster, Groups&) { return EmptyObjectIfOk(apply(cluster, acl)); }};
 }
 
 }  // namespace
@@ -178,6 +206,14 @@ absl::StatusOr<Change> ReadBrokerSettings(Parameters& parameters, const Json& bo
   SYNOD_ASSIGN_OR_RETURN(const SettingChanges settings, ReadSettingChanges(body, &detail));
   return Change{"IncrementalAlterConfigs", "Broker:" + (id ? absl::StrCat(*id) : "(all)"), detail,
                 [=](Cluster& cluster, Groups&) { return EmptyObjectIfOk(AlterBrokerSettings(cluster, id, settings)); }};
+}
+
+absl::StatusOr<Change> ReadCreateAcl(Parameters& parameters, const Json& /*body*/) {
+  return ReadAclChange(parameters, "CreateAcls", CreateAcl);
+}
+
+absl::StatusOr<Change> ReadDeleteAcl(Parameters& parameters, const Json& /*body*/) {
+  return ReadAclChange(parameters, "DeleteAcls", DeleteAcl);
 }
 
 }  // namespace synod::console::topics

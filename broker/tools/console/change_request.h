@@ -39,5 +39,7 @@ absl::StatusOr<Change> ReadDeleteRecords(Parameters& parameters, const Json& bod
 absl::StatusOr<Change> ReadElection(Parameters& parameters, const Json& body);
 absl::StatusOr<Change> ReadAbort(Parameters& parameters, const Json& body);
 absl::StatusOr<Change> ReadBrokerSettings(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadCreateAcl(Parameters& parameters, const Json& body);
+absl::StatusOr<Change> ReadDeleteAcl(Parameters& parameters, const Json& body);
 
 }  // namespace synod::console::topics

@@ -125,6 +125,15 @@ absl::Status CheckRemovals(Cluster& cluster, const Metadata& metadata, int32_t i
   return absl::OkStatus();
 }
 
+// It goes to the broker that AclsView asks, which is then the first to know. Returns how many ACLs were changed.
+absl::StatusOr<size_t> SendAclChange(Cluster& cluster, Query<kafka::Acls> change) {
+  SYNOD_ASSIGN_OR_RETURN(const auto metadata, cluster.GetMetadata());
+  const int32_t id = metadata->brokers.empty() ? -1 : metadata->brokers.begin()->first;
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Acls changed, SendOnce(cluster, *metadata, id, std::move(change)));
+  SYNOD_RETURN_IF_ERROR(ChangeStatus(changed.outcome));
+  return changed.acls.size();
+}
+
 // MurmurHash2, with Kafka's seed.
 uint32_t KeyHash(std::string_view key) {
   constexpr uint32_t kSeed = 0x9747b28c, kFactor = 0x5bd1e995;
@@ -171,7 +180,7 @@ absl::Status CommitOffsets(Cluster& cluster, Groups& groups, const std::string& 
   for (const auto& [partition, offset] : offsets) {
     if (metadata->Find(partition) == nullptr) {
       return absl::NotFoundError(
-          absl::StrCat("partition ", Printable(partition.topic), "/", partition.partition, " does not exist"));
+          absl::StrCat("partition ", Printable(partition.topic), "-", partition.partition, " does not exist"));
     }
   }
   if (details->share) {
@@ -263,6 +272,16 @@ absl::Status AlterBrokerSettings(Cluster& cluster, std::optional<int32_t> id, co
   return SendToBroker(cluster, *metadata, asked, [id, settings](auto& to) {
     return kafka::AlterSettings(to, kafka::ConfigResource::kBroker, id ? absl::StrCat(*id) : "", settings);
   });
+}
+
+absl::Status CreateAcl(Cluster& cluster, const kafka::Acl& acl) {
+  return SendAclChange(cluster, [acl](auto& to) { return kafka::CreateAcls(to, {acl}); }).status();
+}
+
+absl::Status DeleteAcl(Cluster& cluster, const kafka::Acl& acl) {
+  const Query<kafka::Acls> remove = [acl](auto& to) { return kafka::DeleteAcls(to, {acl}); };
+  SYNOD_ASSIGN_OR_RETURN(const size_t deleted, SendAclChange(cluster, remove));
+  return deleted > 0 ? absl::OkStatus() : absl::NotFoundError("there is no such ACL, so nothing was removed");
 }
 
 absl::StatusOr<RecordPosition> Produce(Cluster& cluster, const std::string& topic, std::optional<int32_t> partition,

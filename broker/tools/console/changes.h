@@ -1,4 +1,4 @@
-// The requests by which the console changes topics, groups, transactions and brokers. Each is sent at most once.
+// How the console changes topics, groups, transactions, brokers and ACLs. Each is sent at most once.
 //
 // Errors, besides those of Cluster::FindTopic: InvalidArgument, PermissionDenied or AlreadyExists (the topic, or a
 // member of the group) if it was refused; Unavailable if it was not sent; DeadlineExceeded if the outcome is unknown.
@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/tools/client/acls.h"
 #include "broker/tools/client/partitions.h"
 #include "broker/tools/console/cluster.h"
 #include "broker/tools/console/groups.h"
@@ -35,6 +36,9 @@ absl::StatusOr<size_t> ElectLeaders(Cluster& cluster, const std::string& name, s
 absl::Status AbortTransaction(Cluster& cluster, const std::string& id, int64_t start_ms);
 // Of one broker, or the defaults of all.
 absl::Status AlterBrokerSettings(Cluster& cluster, std::optional<int32_t> id, const SettingChanges& settings);
+absl::Status CreateAcl(Cluster& cluster, const kafka::Acl& acl);
+// NotFound: there is no such ACL.
+absl::Status DeleteAcl(Cluster& cluster, const kafka::Acl& acl);
 
 struct NewRecord {
   std::optional<std::string> key, value;

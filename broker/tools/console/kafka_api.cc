@@ -8,16 +8,19 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "broker/model/setting_units.h"
 #include "broker/tools/client/link_json.h"
 #include "broker/tools/console/change_request.h"
 #include "broker/tools/console/groups.h"
 #include "broker/tools/console/records.h"
+#include "broker/tools/console/schema_views.h"
 #include "broker/tools/console/settings_views.h"
 #include "broker/tools/console/tail.h"
 #include "broker/tools/console/views.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/units.h"
 #include "coordinator/base/znode_path.h"
 #include "coordinator/runtime/audit/log.h"
 #include "coordinator/server/console/parameters.h"
@@ -96,6 +99,17 @@ http::Response PlainSettingValue(const Call& call) {
   if (auto refusal = parameters.Refusal()) return *std::move(refusal);
   const absl::StatusOr<std::string> value = broker::WithoutUnit(name, typed);
   return value.ok() ? http::JsonResponse(200, Json{{"value", *value}}) : topics::ErrorResponse(value.status());
+}
+
+http::Response TypedTime(const Call& call) {
+  Parameters parameters(call.request);
+  const std::string typed = parameters.RequiredText("text");
+  if (auto refusal = parameters.Refusal()) return *std::move(refusal);
+  if (const auto time_ms = ParseMoment(typed, absl::Now())) return http::JsonResponse(200, Json{{"time_ms", *time_ms}});
+  return Failure(
+      400, "BadArguments",
+      absl::StrCat("\"", Printable(typed),
+                   "\" is not a time; write one such as `2h ago`, `2026-12-19 08:30+01:00` or `@1797669000`"));
 }
 
 class BrokersApi final : public KafkaApi {
@@ -220,6 +234,14 @@ class BrokersApi final : public KafkaApi {
     const std::optional<int32_t> id = topics::ReadBrokerId(parameters);
     if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
     return Respond(call, [&](KafkaClient& client) { return BrokerSettingsView(client.cluster, id); });
+  }
+
+  http::Response Schema(const Call& call) {
+    Parameters parameters(call.request);
+    const std::string subject = parameters.RequiredText("subject");
+    const std::optional<int64_t> version = parameters.Integer("version", 1, INT32_MAX);
+    if (auto refusal = Refusal(call, parameters)) return *std::move(refusal);
+    return Respond(call, [&](KafkaClient&) { return topics::SchemaView(options_.schema_registry, subject, version); });
   }
 
   // The brokers see only the console's identity, so this server's audit log names the visitor (A17).
@@ -354,11 +376,17 @@ std::vector<Endpoint> BrokersApi::Endpoints() {
       change("POST", "/topic/election", topics::ReadElection),
       change("DELETE", "/transaction", topics::ReadAbort),
       change("POST", "/broker/settings", topics::ReadBrokerSettings),
+      change("POST", "/acls", topics::ReadCreateAcl),
+      change("DELETE", "/acls", topics::ReadDeleteAcl),
       get("/broker/settings", [this](const Call& call) { return BrokerSettings(call); }),
       get("/acls", Handler(false, [](KafkaClient& client, Name) { return AclsView(client.cluster); })),
       get("/users", Handler(false, [](KafkaClient& client, Name) { return UsersView(client.cluster); })),
       get("/quotas", Handler(false, [](KafkaClient& client, Name) { return QuotasView(client.cluster); })),
       get("/setting/value", PlainSettingValue),
+      get("/time", TypedTime),
+      get("/schemas",
+          Handler(false, [this](KafkaClient&, Name) { return topics::SubjectsView(options_.schema_registry); })),
+      get("/schema", [this](const Call& call) { return Schema(call); }),
       get("/links", Handler(false, [](KafkaClient& client, Name) { return LinksView(client); })),
       get("/link", [this](const Call& call) { return Link(call); }),
       get("/brokers", Handler(false, [](KafkaClient& client, Name) { return BrokersView(client.cluster); })),

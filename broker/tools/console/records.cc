@@ -128,7 +128,7 @@ absl::StatusOr<Json> RecordsView(Cluster& cluster, const RecordSource& source, c
   std::string failure;
   if (!page.failures.empty()) {
     const auto& [id, status] = *page.failures.begin();
-    failure = absl::StrCat("cannot read ", source.topic, "/", id, ": ", status.message());
+    failure = absl::StrCat("cannot read ", source.topic, "-", id, ": ", status.message());
     if (page.records.empty() && !(search && advanced)) return absl::UnavailableError(failure);
   }
   // A search is expected to take several requests.
@@ -149,7 +149,7 @@ absl::StatusOr<StoredField> StoredField::Open(Cluster& cluster, const TopicParti
                                               size_t field) {
   SYNOD_ASSIGN_OR_RETURN(const FoundTopic found, cluster.FindTopic(partition.topic));
   SYNOD_RETURN_IF_ERROR(ChosenPartitions(partition.topic, *found.topic, partition.partition).status());
-  const std::string name = absl::StrCat(partition.topic, "/", partition.partition);
+  const std::string name = absl::StrCat(partition.topic, "-", partition.partition);
   const std::string leader = found.metadata->LeaderAddress(partition);
   if (leader.empty()) return absl::UnavailableError(name + " has no leader; check the brokers");
   const Query<std::string> query = [partition, offset](KafkaConnection& broker) -> absl::StatusOr<std::string> {

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "broker/tools/schemas/subjects.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/tls/context.h"
@@ -56,6 +57,50 @@ size_t BytesOf(const Schema& schema) {
   size_t bytes = 0;
   for (const auto& [name, text] : schema.texts) bytes += sizeof(Schema) + name.size() + text.size();
   return bytes;
+}
+
+absl::StatusOr<std::string> HttpGet(CURL* curl, const RegistryConfig& config, const std::string& url,
+                                    const std::string& path, absl::Duration timeout) {
+  const auto unavailable = [&url](const std::string& why) {
+    return absl::UnavailableError(absl::StrCat("cannot read from the schema registry ", url, ": ", why));
+  };
+  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
+      curl_slist_append(nullptr, "Accept: application/vnd.schemaregistry.v1+json, application/json"),
+      &curl_slist_free_all);
+  if (curl == nullptr || headers == nullptr) return unavailable("out of memory");
+  if (const std::string& value = config.authorization.Reveal(); !value.empty())
+    (void)curl_slist_append(headers.get(), ("Authorization: " + value).c_str());
+  std::string body;
+  std::array<char, CURL_ERROR_SIZE> error{};
+  curl_easy_setopt(curl, CURLOPT_URL, (url + path).c_str());
+  curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+  curl_easy_setopt(curl, CURLOPT_PROXY, "");
+  curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, std::max<long>(absl::ToInt64Milliseconds(timeout), 1));
+  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
+  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error.data());
+  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, &AppendResponseBytes);
+  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body);
+  curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, config.verify_host_name ? 2L : 0L);
+  if (config.tls != nullptr) {
+    const std::shared_ptr<const tls::Material> material = config.tls->material();
+    if (!material->trusted_pem().empty()) curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    SetPem(curl, CURLOPT_CAINFO_BLOB, material->trusted_pem());
+    SetPem(curl, CURLOPT_SSLCERT_BLOB, material->certificate_chain_pem());
+    SetPem(curl, CURLOPT_SSLKEY_BLOB, material->private_key_pem().Reveal());
+  }
+  const CURLcode code = curl_easy_perform(curl);
+  long status = 0;
+  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_reset(curl);  // it points to local variables
+  if (code == CURLE_WRITE_ERROR) return absl::InvalidArgumentError("the schema is larger than 4 MiB");
+  if (code != CURLE_OK) return unavailable(error[0] != '\0' ? error.data() : curl_easy_strerror(code));
+  if (status == 200) return body;
+  if (status == 401) return unavailable("HTTP status 401; check basic.auth.user.info or bearer.auth.token");
+  if (status / 100 != 4 || status == 429) return unavailable(absl::StrCat("HTTP status ", status));
+  return absl::NotFoundError(absl::StrCat("the schema registry ", url, status == 404 ? " has no " : " refuses ",
+                                          path.substr(0, path.find('?')), " (HTTP status ", status, ")"));
 }
 
 }  // namespace
@@ -131,47 +176,21 @@ absl::StatusOr<std::string> Registry::Get(const std::string& path) {
 }
 
 absl::StatusOr<std::string> Registry::GetFrom(const std::string& url, const std::string& path, absl::Duration timeout) {
-  const auto unavailable = [&url](const std::string& why) {
-    return absl::UnavailableError(absl::StrCat("cannot read from the schema registry ", url, ": ", why));
-  };
-  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
-      curl_slist_append(nullptr, "Accept: application/vnd.schemaregistry.v1+json, application/json"),
-      &curl_slist_free_all);
-  CURL* const curl = curl_.get();
-  if (curl == nullptr || headers == nullptr) return unavailable("out of memory");
-  if (const std::string& value = config_.authorization.Reveal(); !value.empty())
-    (void)curl_slist_append(headers.get(), ("Authorization: " + value).c_str());
-  std::string body;
-  std::array<char, CURL_ERROR_SIZE> error{};
-  curl_easy_setopt(curl, CURLOPT_URL, (url + path).c_str());
-  curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-  curl_easy_setopt(curl, CURLOPT_PROXY, "");
-  curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, std::max<long>(absl::ToInt64Milliseconds(timeout), 1));
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
-  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error.data());
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, &AppendResponseBytes);
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body);
-  curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, config_.verify_host_name ? 2L : 0L);
-  if (config_.tls != nullptr) {
-    const std::shared_ptr<const tls::Material> material = config_.tls->material();
-    if (!material->trusted_pem().empty()) curl_easy_setopt(curl, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
-    SetPem(curl, CURLOPT_CAINFO_BLOB, material->trusted_pem());
-    SetPem(curl, CURLOPT_SSLCERT_BLOB, material->certificate_chain_pem());
-    SetPem(curl, CURLOPT_SSLKEY_BLOB, material->private_key_pem().Reveal());
+  return HttpGet(curl_.get(), config_, url, path, timeout);
+}
+
+absl::StatusOr<std::string> GetSubjects(const RegistryConfig& config, std::initializer_list<std::string> segments) {
+  std::string path = "/subjects";
+  for (const std::string& segment : segments) absl::StrAppend(&path, "/", PathSegment(segment));
+  const std::unique_ptr<void, void (*)(void*)> curl(NewCurlHandle(), &curl_easy_cleanup);
+  absl::StatusOr<std::string> body;
+  for (const std::string& url : config.urls) {
+    body = HttpGet(curl.get(), config, url, path, kRegistryTimeout / std::ssize(config.urls));
+    if (!absl::IsUnavailable(body.status())) break;
   }
-  const CURLcode code = curl_easy_perform(curl);
-  long status = 0;
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-  curl_easy_reset(curl);  // it points to local variables
-  if (code == CURLE_WRITE_ERROR) return absl::InvalidArgumentError("the schema is larger than 4 MiB");
-  if (code != CURLE_OK) return unavailable(error[0] != '\0' ? error.data() : curl_easy_strerror(code));
-  if (status == 200) return body;
-  if (status == 401) return unavailable("HTTP status 401; check basic.auth.user.info or bearer.auth.token");
-  if (status / 100 != 4 || status == 429) return unavailable(absl::StrCat("HTTP status ", status));
-  return absl::NotFoundError(absl::StrCat("the schema registry ", url, status == 404 ? " has no " : " refuses ",
-                                          path.substr(0, path.find('?')), " (HTTP status ", status, ")"));
+  if (absl::IsInvalidArgument(body.status()))
+    return absl::UnavailableError(absl::StrCat("the schema registry's answer for ", path, " is larger than 4 MiB"));
+  return body;
 }
 
 }  // namespace synod::schemas

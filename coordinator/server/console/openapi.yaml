@@ -479,6 +479,34 @@ paths:
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/KafkaAcls"}}}}
         default: {$ref: "#/components/responses/Error"}
+    post:
+      summary: Add one of Kafka's ACLs
+      x-access: write
+      parameters:
+        - {name: resource_type, in: query, required: true, description: "Such as Topic", schema: {type: string}}
+        - {name: name, in: query, required: true, description: "The resource's name, or * for all", schema: {type: string}}
+        - {name: prefixed, in: query, schema: {type: boolean, default: false}}
+        - {name: principal, in: query, required: true, description: "Such as User:alice", schema: {type: string}}
+        - {name: permission, in: query, required: true, description: Allow or Deny, schema: {type: string}}
+        - {name: operation, in: query, required: true, description: "Such as Read", schema: {type: string}}
+        - {name: host, in: query, required: true, description: "An address, a range, or * for all", schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Remove the one ACL that has exactly these parts. Status 404 if there is none
+      x-access: write
+      parameters:
+        - {name: resource_type, in: query, required: true, description: "Such as Topic", schema: {type: string}}
+        - {name: name, in: query, required: true, description: "The resource's name, or * for all", schema: {type: string}}
+        - {name: prefixed, in: query, schema: {type: boolean, default: false}}
+        - {name: principal, in: query, required: true, description: "Such as User:alice", schema: {type: string}}
+        - {name: permission, in: query, required: true, description: Allow or Deny, schema: {type: string}}
+        - {name: operation, in: query, required: true, description: "Such as Read", schema: {type: string}}
+        - {name: host, in: query, required: true, description: "An address, a range, or * for all", schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Done"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /users:
     get:
       summary: The users that have a SCRAM credential
@@ -502,6 +530,32 @@ paths:
         - {name: value, in: query, required: true, description: "Such as 7 days", schema: {type: string}}
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/SettingValue"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /time:
+    get:
+      summary: A point in time, as `synod` reads it
+      x-access: read
+      parameters:
+        - {name: text, in: query, required: true, description: "Such as 2h ago. A date is in UTC unless a zone follows", schema: {type: string}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Time"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /schemas:
+    get:
+      summary: The subjects of the schema registry. Status 403 without `admin.console.schemaRegistry`
+      x-access: read
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Subjects"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /schema:
+    get:
+      summary: A subject's versions, and the schema of one
+      x-access: read
+      parameters:
+        - {name: subject, in: query, required: true, schema: {type: string}}
+        - {name: version, in: query, description: By default the latest, schema: {type: integer, minimum: 1}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/SchemaVersion"}}}}
         default: {$ref: "#/components/responses/Error"}
   /links:
     get:
@@ -1000,6 +1054,17 @@ components:
         no_effect: {type: string, description: Why brokers ignore this value; absent if it is in force}
     SettingChanges: {type: object, additionalProperties: {type: [string, "null"]}, description: "By name; null restores the default. A time or size may have a unit"}
     SettingValue: {type: object, required: [value], properties: {value: {type: string}}}
+    Time: {type: object, required: [time_ms], properties: {time_ms: {type: integer}}}
+    Subjects: {type: object, required: [subjects], properties: {subjects: {type: array, items: {type: string}}}}
+    SchemaVersion:
+      type: object
+      required: [version, id, type, schema, versions]
+      properties:
+        version: {type: integer}
+        id: {type: integer, description: The ID by which records name the schema}
+        type: {type: string, description: "AVRO, PROTOBUF or JSON"}
+        schema: {$ref: "#/components/schemas/Bytes"}
+        versions: {type: array, items: {type: integer}}
     Done: {type: object, properties: {}}
     TimedOffsets:
       type: object

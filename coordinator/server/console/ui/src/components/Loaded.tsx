@@ -8,7 +8,6 @@ import * as format from "../lib/format";
 import type { Polled } from "../lib/poll";
 import { Advice } from "./Health";
 import { Empty, Notice } from "./Layout";
-import { Text } from "./Text";
 
 const TITLES: Partial<Record<string, string>> = {
   Disabled: "Turned off on this server",
@@ -42,7 +41,7 @@ export function Loaded<T>({ of, children }: { of: Polled<T>; children: (data: T)
   if (of.data === undefined) return of.error ? <ErrorNotice error={of.error} /> : <Empty>Loading…</Empty>;
   return (
     <>
-      {of.error && !inBanner && <p class="stale-note">Not updated since {format.time(of.time)}. <Text value={of.error.message} /></p>}
+      {of.error && !inBanner && <p class="stale-note">Not updated since {format.time(of.time)}. <Advice text={of.error.message} /></p>}
       <div class={of.error ? "loaded stale" : "loaded"}>{children(of.data)}</div>
     </>
   );

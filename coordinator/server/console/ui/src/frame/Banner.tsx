@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 
+import { Advice } from "../components/Health";
 import { Notice } from "../components/Layout";
-import { Text } from "../components/Text";
 import { useCluster } from "../lib/cluster";
 import * as format from "../lib/format";
 import { href, useRoute } from "../lib/router";
@@ -35,7 +35,7 @@ export function Banner(): JSX.Element | null {
   if (overview.data?.health.level !== "critical" || route.page === "") return null;
   return (
     <Notice tone="critical">
-      <strong><Text value={overview.data.health.summary} /></strong>
+      <strong><Advice text={overview.data.health.summary} /></strong>
       <a href={href("")}>See what to do</a>
     </Notice>
   );

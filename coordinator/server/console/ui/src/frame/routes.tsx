@@ -4,6 +4,7 @@ import { AclsPage } from "../kafka/AclsPage";
 import { BrokersPage } from "../kafka/BrokersPage";
 import { GroupPage, GroupsPage } from "../kafka/GroupPages";
 import { LinkPage, LinksPage } from "../kafka/LinkPages";
+import { SchemaPage, SchemasPage } from "../kafka/SchemaPages";
 import { TopicPage, TopicsPage } from "../kafka/TopicPages";
 import { UsersPage } from "../kafka/UsersPage";
 import { LoadPage } from "../load/LoadPage";
@@ -32,6 +33,8 @@ export const PAGES: Page[] = [
   { name: "link", section: "Brokers", view: LinkPage },
   { name: "topics", section: "Topics", view: TopicsPage },
   { name: "topic", section: "Topics", view: TopicPage },
+  { name: "schemas", section: "Topics", view: SchemasPage },
+  { name: "schema", section: "Topics", view: SchemaPage },
   { name: "groups", section: "Groups", view: GroupsPage },
   { name: "group", section: "Groups", view: GroupPage },
 ];

@@ -55,10 +55,16 @@ function Steps({ title, plan, children, onClose }: Props & { onClose: () => void
   );
 }
 
-export function ChangeButton({ label, ...props }: Props & { label?: string }): JSX.Element | null {
+/** Whether this server makes changes on the brokers. */
+export function useKafkaChanges(): boolean {
   const { canWrite, caller } = useCluster();
+  return canWrite && caller?.kafka_changes === true;
+}
+
+export function ChangeButton({ label, ...props }: Props & { label?: string }): JSX.Element | null {
+  const offered = useKafkaChanges();
   const [open, setOpen] = useState(false);
-  if (!canWrite || !caller?.kafka_changes) return null;
+  if (!offered) return null;
   return (
     <>
       <button type="button" aria-label={props.title} onClick={() => { setOpen(true); }}>{label ?? props.title}</button>

@@ -1,6 +1,7 @@
 // Deleting a topic or a group, and aborting a transaction. The user must type the name.
 import type { JSX } from "preact";
 
+import { Advice } from "../components/Health";
 import { Fields, Notice } from "../components/Layout";
 import { Text } from "../components/Text";
 import { send, type Schemas } from "../lib/api";
@@ -20,7 +21,7 @@ function Deletion({ title, label, kind, name, warning, apply }: Props): JSX.Elem
   const plan = (field: (name: string) => string): Plan => {
     // An input cannot hold line breaks.
     if (field("name").trim() !== name.replace(/[\r\n]/g, "").trim()) throw invalid("The name does not match.");
-    const summary = <><Fields items={[[kind, <code key="name"><Text value={name} /></code>]]} /><Notice tone="warning">{warning}</Notice></>;
+    const summary = <><Fields items={[[kind, <code key="name"><Text value={name} /></code>]]} /><Notice tone="warning"><span><Advice text={warning} /></span></Notice></>;
     return { action: title, danger: true, summary, apply };
   };
   return (

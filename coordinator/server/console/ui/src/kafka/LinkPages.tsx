@@ -1,6 +1,7 @@
 // The links that copy topics from other clusters, and one link, down to a topic's partitions and a group's offsets.
 import type { JSX } from "preact";
 
+import { Advice } from "../components/Health";
 import { Badge, Card, Fields, Notice, PageHeader, Stats, type Tone } from "../components/Layout";
 import { Loaded } from "../components/Loaded";
 import { Table, type Column } from "../components/Table";
@@ -77,7 +78,7 @@ const FAULT_COLUMNS: Column<Link["faults"][number]>[] = [
   { title: "Fault", value: (row) => row.reason, cell: ({ reason }) => <span class="nowrap"><Badge tone="critical"><Text value={reason} /></Badge></span> },
   { title: "Topic", value: (row) => row.topic },
   { title: "Partition", numeric: true, value: (row) => row.partition },
-  { title: "Detail", value: (row) => row.detail },
+  { title: "Detail", value: (row) => row.detail, cell: ({ detail }) => <Advice text={detail} /> },
 ];
 
 function Faults({ faults, unlisted_faults }: Link): JSX.Element | null {

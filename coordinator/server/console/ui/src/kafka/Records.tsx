@@ -2,15 +2,17 @@
 import type { JSX, TargetedSubmitEvent } from "preact";
 import { useState } from "preact/hooks";
 
+import { Advice } from "../components/Health";
 import { Badge, Card } from "../components/Layout";
 import { ErrorNotice, Loaded } from "../components/Loaded";
-import type { QueryOf, Schemas } from "../lib/api";
+import { toApiError, type ApiError, type QueryOf, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { navigate, useRoute } from "../lib/router";
 import { useStream } from "../lib/stream";
 import { RecordSearch } from "./RecordSearch";
 import { HiddenRecords, RecordTable } from "./RecordTable";
+import { parseTime, TimeField } from "./time";
 
 const PAGE_RECORDS = 50;
 const LIVE_RECORDS = 200;
@@ -43,7 +45,7 @@ function Stored({ query }: { query: QueryOf<"/topic/records"> }): JSX.Element {
       <Loaded of={polled}>
         {({ records, complete, failure, offsets_hidden }) => (
           <>
-            {!complete && <p class="stale-note">Incomplete: {failure ?? "a partition did not answer, or the read reached its limit on time or size"}.</p>}
+            {!complete && <p class="stale-note">Incomplete: <Advice text={failure ?? "a partition did not answer, or the read reached its limit on time or size"} />.</p>}
             <HiddenRecords topic={query.name} offsets={offsets_hidden} />
             <RecordTable topic={query.name} records={newestFirst ? [...records].reverse() : records} empty="There are no records here." />
             <nav class="pager toolbar" aria-label="Pages">{pager}</nav>
@@ -91,23 +93,26 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
   const unset = (key ?? value ?? header) === undefined ? "latest" : "oldest"; // a search reads forward
   const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : unset);
   const [isolation, setIsolation] = useState(route.query.isolation ?? "");
-  const show = (event: TargetedSubmitEvent<HTMLFormElement>): void => {
+  const [error, setError] = useState<ApiError>();
+  const understood = time === undefined ? undefined : format.dateTime(Number(time));
+  const show = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     const form = new FormData(event.currentTarget);
     const field = (name: string): string | null => (form.get(name) as string | null) || null;
-    const chosenTime = field("time");
+    const typedTime = field("time");
+    setError(undefined);
     navigate(route.with({
       partition: field("partition"),
       isolation: isolation || null,
       offset: start === "oldest" ? 0 : field("offset"),
-      time: chosenTime === null ? null : new Date(chosenTime).getTime(),
+      time: typedTime === null ? null : await parseTime(typedTime),
       live: start === "live" ? 1 : null,
       ...Object.fromEntries(["key", "value", "header", "exact", "scan", "after", "before"].map((name) => [name, field(name)])),
     }));
     onShow();
   };
   return (
-    <form class="toolbar" onSubmit={show}>
+    <form class="toolbar" onSubmit={(event) => { show(event).catch((thrown: unknown) => { setError(toApiError(thrown)); }); }}>
       <label>Partition <input class="short" name="partition" type="number" min={0} max={partitions - 1} placeholder="all" defaultValue={partition} /></label>
       <label>
         Start{" "}
@@ -120,12 +125,7 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
         </select>
       </label>
       {start === "offset" && <label>Offset <input required name="offset" type="number" min={0} defaultValue={offset} /></label>}
-      {start === "time" && (
-        <label>
-          Time ({format.zoneName()}){" "}
-          <input required name="time" type="datetime-local" step={1} defaultValue={format.localDateTime(numberOf(time) ?? Date.now()).replace(" ", "T")} />
-        </label>
-      )}
+      {start === "time" && <TimeField defaultValue={understood} />}
       <label>
         Isolation{" "}
         <select value={isolation} onChange={(event) => { setIsolation(event.currentTarget.value); }}>
@@ -145,6 +145,7 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
         )}
         <button type="submit" class="primary">Show</button>
       </div>
+      {error ? <ErrorNotice error={error} /> : understood && <output class="muted" aria-label="Start">Reading from {understood}</output>}
     </form>
   );
 }

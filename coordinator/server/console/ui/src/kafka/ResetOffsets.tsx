@@ -8,6 +8,7 @@ import { Text } from "../components/Text";
 import { get, send, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { ChangeButton, invalid, type Plan } from "./ChangeDialog";
+import { parseTime, TimeField } from "./time";
 
 interface Move {
   topic: string;
@@ -28,7 +29,7 @@ const MOVE_COLUMNS: Column<Move>[] = [
 /** `amount` is the offset, the shift or the time. Each result lies within its log. */
 async function movesOf(group: Schemas["Group"], topic: string, only: string, target: string, amount: number): Promise<Move[]> {
   const { partitions } = await get("/topic", { name: topic });
-  const timed = target === "time" ? (await get("/topic/offsets", { name: topic, time_ms: Math.max(0, amount) })).offsets : [];
+  const timed = target === "time" ? (await get("/topic/offsets", { name: topic, time_ms: amount })).offsets : [];
   return partitions.filter(({ id }) => only === "" || id === Number(only)).flatMap(({ id, start_offset: start, end_offset: end }) => {
     const committed = group.offsets.find((row) => row.topic === topic && row.partition === id)?.committed ?? null;
     const atTime = timed.find(({ partition }) => partition === id);
@@ -62,7 +63,7 @@ function ResetFields({ topics }: { topics: string[] }): JSX.Element {
           <option value="shift">The committed offset plus a number</option>
         </select>
       </label>
-      {target === "time" && <label>Time ({format.zoneName()})<input required name="amount" type="datetime-local" step={1} /></label>}
+      {target === "time" && <TimeField />}
       {target === "offset" && <label>Offset<input required name="amount" type="number" min={0} /></label>}
       {target === "shift" && <label>Shift by (1 skips a record, -1 repeats one)<input required name="amount" type="number" /></label>}
     </>
@@ -74,7 +75,7 @@ export function ResetOffsets({ group: { name, offsets }, onDone }: { group: Sche
   const plan = async (field: (name: string) => string): Promise<Plan> => {
     const group = await get("/group", { name });
     const target = field("target");
-    const amount = target === "time" ? new Date(field("amount")).getTime() : Number(field("amount"));
+    const amount = target === "time" ? await parseTime(field("time")) : Number(field("amount"));
     const moves: Move[] = [];
     for (const topic of field("topic") ? [field("topic")] : topics) moves.push(...await movesOf(group, topic, field("partition"), target, amount));
     if (moves.length === 0) throw invalid("No partition matches, or none has a committed offset to shift from.");
@@ -85,6 +86,7 @@ export function ResetOffsets({ group: { name, offsets }, onDone }: { group: Sche
       summary: (
         <>
           <p>Group <code><Text value={name} /></code> will skip {total(1)} and read {total(-1)} again.</p>
+          {target === "time" && <p>It will start at the first records from {format.dateTime(amount)} on.</p>}
           {group.share && <p>Every record from the new start offsets on is delivered, even if it was finished or given up.</p>}
           {group.members.length > 0 && <Notice tone="warning">The group has {format.plural(group.members.length, "member")}. The brokers refuse a reset until all have stopped.</Notice>}
           <div class="tall"><Table label="Preview" columns={MOVE_COLUMNS} rows={moves} rowKey={({ topic, partition }) => [topic, partition].join()} empty="" /></div>

@@ -51,7 +51,7 @@ export function TopicsPage(): JSX.Element {
   const polled = usePoll("/topics", {}, 5000);
   return (
     <>
-      <PageHeader title="Topics"><CreateTopic /></PageHeader>
+      <PageHeader title="Topics"><a class="button" href={href("schemas")}>Schemas</a><CreateTopic /></PageHeader>
       <Loaded of={polled}>
         {({ topics }) => (
           <Card title={format.plural(topics.length, "topic")}>

@@ -37,9 +37,6 @@ function zone(ms: number): string {
   return `${minutes < 0 ? "-" : "+"}${digits(Math.abs(minutes) / 60)}:${digits(Math.abs(minutes) % 60)}`;
 }
 
-/** "Asia/Seoul" */
-export const zoneName = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
-
 /** From the year 1970 to 9999 in any zone. A timestamp in microseconds or nanoseconds lies beyond that. */
 const isDate = (ms: number): boolean => ms >= 0 && ms < Date.UTC(9999, 11, 31);
 export const notADate = (timestamp: number | string): string => `${String(timestamp)} (not a date)`;
@@ -48,7 +45,7 @@ const timeFormatter = (format: (ms: number) => string): ((ms: Known) => string) 
 /** "14:05:09", for where the zone is named nearby. */
 export const clock = timeFormatter((ms) => new Date(ms).toLocaleTimeString("en-GB"));
 /** "2025-03-01 14:05:09", likewise. */
-export const localDateTime = timeFormatter((ms) => new Date(ms).toLocaleString("sv-SE"));
+const localDateTime = timeFormatter((ms) => new Date(ms).toLocaleString("sv-SE"));
 /** "2025-03-01 14:05:09+09:00" */
 export const dateTime = timeFormatter((ms) => localDateTime(ms) + zone(ms));
 /** "14:05:09+09:00" if that is today, and otherwise with the date. */
