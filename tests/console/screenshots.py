@@ -21,6 +21,7 @@ from kafka.structs import OffsetAndMetadata
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
+from tests.console.schema_registry import LOGIN, Registry
 from tests.harness.browser import NARROW, WIDE, Browser
 from tests.harness.console_api import WRITE, Site
 
@@ -31,11 +32,11 @@ PAGES = {
     "groups": ("/ui/groups", {}), "group": ("/ui/group", {"name": "billing"}), "brokers": ("/ui/brokers", {}),
     **{tab: ("/ui/topic", {"name": "orders", "tab": tab}) for tab in ("records", "consumers", "traffic", "settings")},
     "broker": ("/ui/brokers", {"id": 1}), "acls": ("/ui/acls", {}), "users": ("/ui/users", {}), "links": ("/ui/links", {}),
-    "link": ("/ui/link", {"name": "east"}),
-    "search": ("/ui/topic", {"name": "orders", "tab": "records", "key": "customer-42"}),
+    "link": ("/ui/link", {"name": "east"}), "schemas": ("/ui/schemas", {}), "schema": ("/ui/schema", {"subject": "orders-value"}),
+    "search": ("/ui/topic", {"name": "orders", "tab": "records", "key": "customer-42", "time": 1_700_000_000_000}),
 }
 DIALOGS = [("topics", ["Create topic"]), ("topic", ["Produce a record"]), ("group", ["Reset offsets", "Review"]), ("tree", ["Change ACL"]),
-           ("overview", ["Find"])]
+           ("overview", ["Find"]), ("acls", ["Add ACL"])]
 SECONDS_OF_HISTORY = 30
 LOSS = {"version": 1, "kind": "left-out", "broker": 3, "time_ms": 1_797_669_000_000, "omitted": 0, "acknowledged": False,
         "reason": "a recovery chose another replica, whose log is shorter",
@@ -80,6 +81,23 @@ def start_services(site, cleanup):
     return hex(client.client_id[0])
 
 
+def start_payments(bootstrap, cleanup):
+    """A producer whose rate rises and falls."""
+    producer = KafkaProducer(bootstrap_servers=bootstrap, acks="all", retries=10, linger_ms=100)
+    cleanup.callback(producer.close, 1)
+    stopped = threading.Event()
+
+    def work():
+        while not stopped.wait(0.2):
+            for number in range(round(30 + 10 * math.sin(time.monotonic() / 7))):
+                producer.send("payments", value=json.dumps({"cents": 7 * number}).encode())
+
+    thread = threading.Thread(target=work, daemon=True)
+    thread.start()
+    cleanup.callback(thread.join)
+    cleanup.callback(stopped.set)
+
+
 def start_topics(site, cleanup):
     """Returns the brokers."""
     brokers = site.start_brokers([1, 2, 3], {"num.partitions": 6, "default.replication.factor": 3, "synod.link.config.dir": site.path,
@@ -91,6 +109,7 @@ def start_topics(site, cleanup):
             for number in range(count):
                 producer.send(topic, key=f"customer-{number % 97}".encode(),
                               value=json.dumps({"id": number, "cents": 7 * number, "city": "Köln"}).encode())
+    start_payments(bootstrap, cleanup)
     with contextlib.closing(KafkaConsumer(bootstrap_servers=bootstrap, group_id="billing", enable_auto_commit=False)) as consumer:
         consumer.commit({TopicPartition("orders", number): OffsetAndMetadata(50 * number, "") for number in range(6)})
     site.synod("topic", "create", "clicks", "-p", 3, "-r", 1, "--config", "retention.ms=12h", "--config", "retention.bytes=10G")
@@ -109,8 +128,21 @@ def start_topics(site, cleanup):
     return brokers
 
 
+def start_registry(site, cleanup):
+    """Returns the file that names it."""
+    registry = cleanup.enter_context(Registry())
+    fields = [{"name": "id", "type": "long"}, {"name": "cents", "type": "long"}, {"name": "city", "type": "string", "default": ""}]
+    for subject, count in ("orders-value", 2), ("orders-value", 3), ("payments-value", 2):
+        registry.prefix(subject, {"type": "record", "name": "Order", "fields": fields[:count]})
+    config = Path(site.path, "registry.properties")
+    config.parent.mkdir(exist_ok=True)
+    config.write_text(f"schema.registry.url={registry.url}\nbasic.auth.user.info={LOGIN}\n", encoding="utf-8")
+    return config
+
+
 def tour(site, cleanup, directory, pages):
-    servers = site.start_ensemble(5, {**WRITE, "slowOperationMs": 50, "admin.console.kafkaChanges": "true"})
+    servers = site.start_ensemble(5, {**WRITE, "slowOperationMs": 50, "admin.console.kafkaChanges": "true",
+                                      "admin.console.schemaRegistry": start_registry(site, cleanup)})
     browser = cleanup.enter_context(Browser())
 
     def shoot_pages(state, server):
