@@ -29,12 +29,27 @@ bool MayShareEntry(const cluster::Loss& a, const cluster::Loss& b) {
              std::tie(b.kind, b.broker, b.reason, b.acknowledged, b.possible);
 }
 
+// Each leader of a partition finds its gaps anew, and an entry has the id of only one of its reports. An acknowledged
+// entry does not count, because it may be about an earlier topic of the same name.
+bool ListsSameGap(const cluster::LossList& list, const cluster::Loss& report) {
+  if (report.kind != cluster::kCorruptRecordsLoss || report.ranges.size() != 1) return false;
+  const cluster::LostRange& gap = report.ranges.front();
+  const auto covers = [&gap](const cluster::LostRange& listed) {
+    return listed.partition == gap.partition && listed.from_offset <= gap.from_offset &&
+           listed.end_offset == gap.end_offset;
+  };
+  return std::ranges::any_of(list.entries(), [&](const auto& entry) {
+    const cluster::Loss& listed = entry.second;
+    return listed.kind == report.kind && !listed.acknowledged && std::ranges::any_of(listed.ranges, covers);
+  });
+}
+
 }  // namespace
 
 bool LossReporter::Report(cluster::Loss loss) {
   if (Remembers(loss.id)) return ids_.at(loss.id) <= durable_version_;
   Remember(loss.id);
-  if (parts_.image->losses().entries().contains(loss.id)) return true;
+  if (parts_.image->losses().entries().contains(loss.id) || ListsSameGap(parts_.image->losses(), loss)) return true;
   // Once a gap is accepted, nothing else tells where it was. Half of the list stays free for other losses.
   const bool needs_offsets =
       loss.kind == cluster::kCorruptRecordsLoss && entries_.size() < cluster::LossList::kMaxEntries / 2;

@@ -77,6 +77,8 @@ absl::Status LendFromLog(const replication::Partition& partition, const cluster:
       const int64_t first = std::max(offset, header.base_offset);
       offset = header.next_offset();
       if (hidden) continue;
+      if (demand->only_skips && window->NextAvailable(first) < offset) return absl::OkStatus();
+      if (demand->only_skips) continue;
       if (demand->served && batch.size() > *bytes_left) return absl::OkStatus();
       const int64_t lent_until = loan->deliveries.empty() ? -1 : loan->deliveries.back().end;
       const bool more = window->Lend(first, offset, settings, now, demand, &loan->deliveries);

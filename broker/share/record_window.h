@@ -57,8 +57,9 @@ std::string OffsetsText(const std::vector<Range>& ranges) {
 struct Demand {
   Holder holder = 0;
   int64_t records = 0;
-  bool strict = false;  // otherwise a batch is lent to its end
-  bool served = false;  // it has records already
+  bool strict = false;      // otherwise a batch is lent to its end
+  bool served = false;      // it has records already
+  bool only_skips = false;  // it takes nothing, and ends at the first visible record
 };
 
 // Pure. Its time depends on the number of runs, and never on the length of a range.

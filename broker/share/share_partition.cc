@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/cluster/offsets_topic.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/handlers/records/read_failure.h"
 #include "coordinator/base/check.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/printable.h"
@@ -27,6 +28,11 @@ EntryResult EnsembleProblem() {
 
 EntryResult MalformedProblem() {
   return {ErrorCode::kKafkaStorageError, "the share group's stored progress is malformed; reset its offsets"};
+}
+
+EntryResult ReadProblem(ErrorCode error) {
+  if (error != ErrorCode::kCorruptMessage) return {error, "the leader cannot read its log"};
+  return {error, "every replica has lost the next records; see `synod topic accept-gaps`"};
 }
 
 }  // namespace
@@ -151,6 +157,7 @@ void SharePartition::ReadProgress(const cluster::ShareTopic& topic) {
 
 void SharePartition::Start(cluster::ShareProgress stored, int round) {
   if (stored.start_offset == cluster::ShareProgress::kUnset) {
+    if (borrowers_.empty()) return Drop({ErrorCode::kUnknownTopicOrPartition, "only a worker's fetch sets the start"});
     const cluster::ShareSettings settings = Settings();
     // With read_committed, an open transaction may still commit records below the high watermark.
     const int64_t end = settings.read_committed ? partition_->last_stable_offset() : partition_->high_watermark();
@@ -159,13 +166,13 @@ void SharePartition::Start(cluster::ShareProgress stored, int round) {
       match->offset = partition_->log()->start_offset();
     } else if (settings.start_age > absl::ZeroDuration()) {
       const int64_t since_ms = world_.parts.clock->WallMillis() - absl::ToInt64Milliseconds(settings.start_age);
-      match = partition_->log()->FindTime(std::max<int64_t>(since_ms, 0), end);
+      match = handlers::FindTimeUnlessDamaged(*partition_, std::max<int64_t>(since_ms, 0), end);
     }
     if (absl::IsUnavailable(match.status())) {
       return handlers::LoadMissing(world_.parts, *partition_, round,
                                    WhileValid([this, stored, round] { Start(stored, round + 1); }));
     }
-    if (!match.ok()) return Drop({ErrorCode::kKafkaStorageError, "the leader cannot read its log"});
+    if (!match.ok()) return Drop(ReadProblem(handlers::OnSearchFailed(world_.parts, *partition_, match.status())));
     stored.start_offset = match->offset >= 0 ? match->offset : end;
   }
   reading_ = false;
@@ -192,12 +199,23 @@ void SharePartition::Lend(const cluster::ShareSettings& settings, Demand* demand
     handlers::LoadMissing(world_.parts, *partition_, 0, WhileValid(resume));
   } else if (!status.ok()) {
     SLOG_WARN_LIMITED("{}: cannot read the log: {}", Subject(), std::string(status.message()));
-    problem_ = {ErrorCode::kKafkaStorageError, "the leader cannot read its log"};
+    problem_ = ReadProblem(handlers::ErrorOfRead(*partition_, status, window_->NextAvailable(0)));
     // Without a pause, the next waiting fetch would read again at once, and its result would wake this one.
     world_.parts.replicas->deadlines()->After(kRetryPause, WhileValid(resume));
     partition_->CheckInSync();  // another replica may have to lead
   }
   Settle();
+}
+
+bool SharePartition::SkipHiddenRecords() {
+  constexpr size_t kBytesPerCall = 256 << 10;
+  if (!borrowers_.empty() || CheckLeader() != ErrorCode::kNone || !problem_.ok()) return false;
+  const int64_t before = window_ ? window_->NextAvailable(0) : -1;
+  Demand demand{.records = INT64_MAX, .only_skips = true};
+  size_t bytes_left = kBytesPerCall;
+  Loan loan;
+  Lend(Settings(), &demand, &bytes_left, &loan);
+  return reading_ || loading_ || writing_ || (window_ && window_->NextAvailable(0) != before);
 }
 
 bool SharePartition::Acknowledge(Holder holder, const std::vector<Acknowledgement>& ranges,

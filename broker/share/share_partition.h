@@ -89,6 +89,9 @@ class SharePartition final : public std::enable_shared_from_this<SharePartition>
   ErrorCode CheckLeader();
   // Lends nothing while the progress is being read.
   void Lend(const cluster::ShareSettings& settings, Demand* demand, size_t* bytes_left, Loan* loan);
+  // For a group without workers here: finishes the next offsets as far as they hold no visible record. True: call it
+  // again.
+  bool SkipHiddenRecords();
   // False: as RecordWindow::Acknowledge.
   bool Acknowledge(Holder holder, const std::vector<Acknowledgement>& ranges, const cluster::ShareSettings& settings);
   // After a loan or an acknowledgement. `done` runs later, and must not call this object. False: the change may not be

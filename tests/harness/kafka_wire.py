@@ -177,10 +177,10 @@ def errors(response):
     return (own - {0}) | errors(list(response.values()))
 
 
-def batch(value, transactional=False, producer_id=7, sequence=0):
+def batch(value, transactional=False, producer_id=7, sequence=0, timestamp=None):
     # Not at the top: scripts/bench uses the rest of this module, and has a `kafka` of its own.
     from kafka.record.default_records import DefaultRecordBatchBuilder
     producer = (producer_id, 0, sequence) if transactional else (-1, -1, -1)
     builder = DefaultRecordBatchBuilder(2, 0, transactional, *producer, 1 << 20)
-    builder.append(0, None, None, value, [])
+    builder.append(0, timestamp, None, value, [])
     return bytes(builder.build())

@@ -8,17 +8,19 @@ import signal
 import struct
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.harness.coordinator_clients import await_audit
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
-from tests.harness.kafka_requests import produce_request
+from tests.harness.kafka_requests import acquired, produce_request, share_request
 from tests.harness.kafka_wire import Connection, batch, errors
 from tests.harness.pytest_suite import run_pytest
 
 ROUNDS = int(os.environ.get("SYNOD_REPAIR_ROUNDS", "100"))
 TOPIC = "orders"
+CORRUPT_MESSAGE = 2
 
 
 def wait(condition, what):
@@ -29,8 +31,8 @@ def state(site):
     return json.loads(site.synod("get", f"/brokers/topics/{TOPIC}/partitions/0/state").stdout)
 
 
-def start_cluster(site, *options, settings=None, replicas=3):
-    site.start_ensemble(1)
+def start_cluster(site, *options, settings=None, replicas=3, ensemble=None):
+    site.start_ensemble(1, ensemble)
     site.start_brokers([1, 2, 3], settings)
     wait(lambda: "record.gaps" in site.synod("get", "/synod/features", code=None).stdout, "the feature is in force")
     site.synod("topic", "create", TOPIC, "--partitions", 1, "--replication-factor", replicas, *options)
@@ -131,7 +133,7 @@ def test_all_replicas_lose_records_and_files_under_load(site):
     assert any("repaired corrupt records" in broker.log() for broker in brokers)
 
 
-def test_an_altered_record_in_the_active_segment_is_not_printed_and_blocks_no_new_replica(site):
+def test_an_altered_record_in_the_active_segment_blocks_no_new_replica(site):
     start_cluster(site)
     site.synod("produce", TOPIC, "first")
     site.synod("produce", TOPIC, "second")
@@ -139,13 +141,36 @@ def test_an_altered_record_in_the_active_segment_is_not_printed_and_blocks_no_ne
     [segment] = segments(leader)
     wait(lambda: b"second" in segment.read_bytes(), "the record has reached the segment from the write-ahead log")
     flip(segment, segment.read_bytes().index(b"second"))
-    refused = site.synod("consume", TOPIC, "--until-end", code=None)
-    assert refused.returncode != 0 and "checksum does not match" in refused.stderr and "econd" not in refused.stdout
     follower = site.broker(leader.id % 3 + 1)
     follower.lose_disk()
     follower.start().wait_ready()
     site.synod("broker", "wait", follower.id)
     assert site.synod("consume", TOPIC, "--until-end").stdout.split() == ["first", "second"]
+    assert state(site)["leader"] == leader.id
+
+
+def test_readers_have_an_altered_record_in_the_active_segment_repaired(site, tmp_path):
+    start_cluster(site, ensemble={"admin.console.access": "read"})
+    leader = site.broker(state(site)["leader"])
+
+    def alter(name):
+        values = [f"{name}-{number}" for number in range(3)]
+        site.synod("produce", TOPIC, *values)
+        flip_value(leader, values[-1].encode())
+        return values
+
+    values = alter("whole")
+    assert site.synod("consume", TOPIC, "--until-end", "--group", "readers").stdout.split() == values
+    values = alter("part")
+    assert site.synod("consume", TOPIC, "--until-end", "--from", 4).stdout.split() == values[1:]
+    values = alter("committed")
+    site.synod("group", "reset-offsets", "readers", "--topic", TOPIC, "--to-offset", 7, "--execute")
+    assert site.synod("consume", TOPIC, "--until-end", "--group", "readers").stdout.split() == values[1:]
+    alter("saved")
+    site.synod("topic", "backup", tmp_path / "store")
+    alter("shown")
+    page = json.loads(site.coordinator(1).page(f"/api/v1/topic/records?name={TOPIC}&offset=0"))
+    assert (len(page["records"]), page["failure"]) == (15, None)
     assert state(site)["leader"] == leader.id
 
 
@@ -194,6 +219,74 @@ def test_a_record_that_no_replica_has_costs_only_itself(site):
     site.synod("topic", "verify", TOPIC)
     site.synod("loss", "acknowledge", "--all")
     wait(lambda: site.synod("health", code=None).returncode == 0, "health is ok")
+
+
+def listed_ranges(site):
+    losses = map(json.loads, site.synod("--json", "loss", "list").stdout.splitlines())
+    return sorted((each["from_offset"], each["end_offset"]) for loss in losses for each in loss["partitions"])
+
+
+def start_with_six_segments(site):
+    """Returns the leader, and the first record's time in seconds. Each later record is one second younger."""
+    start_cluster(site, "--config", "segment.bytes=1000", settings={"replica.lag.time.max.ms": 2000})
+    leader, now = site.broker(state(site)["leader"]), int(time.time())
+    with Connection(leader.port) as connection:
+        for number in range(6):
+            records = batch(f"value-{number}-{'x' * 900}".encode(), timestamp=(now + number) * 1000)
+            assert not errors(connection.ask("Produce", 9, **produce_request(TOPIC, records=records)))
+    return leader, now
+
+
+def lose_offsets_1_and_3(site):
+    for broker in site.brokers.values():
+        flip_value(broker, b"value-1")
+        segments(broker)[3].write_bytes(b"")
+    site.synod("topic", "verify", TOPIC, code=1)
+    wait(lambda: listed_ranges(site) == [(1, 2), (3, 4)], "the gaps are listed")
+
+
+def test_searches_by_time_and_share_groups_stop_at_gaps(site):
+    leader, now = start_with_six_segments(site)
+    connection = Connection(leader.port)
+
+    def search(number):
+        topics = [{"name": TOPIC, "partitions": [{"timestamp": (now + number) * 1000}]}]
+        [found] = connection.ask("ListOffsets", 6, replica_id=-1, topics=topics)["topics"][0]["partitions"]
+        return found["error_code"], found["offset"]
+
+    flip_value(leader, b"value-4")
+    eventually(lambda: search(4) == (0, 4), "the damage that a search meets is repaired before the scrubber's first pass", 30)
+    lose_offsets_1_and_3(site)
+    assert [search(number) for number in (0, 1, 3, 5)] == [(0, 0), (CORRUPT_MESSAGE, -1), (CORRUPT_MESSAGE, -1), (0, 5)]
+    assert "synod topic accept-gaps" in site.synod("consume", TOPIC, "--from", f"@{now + 1}", "--until-end", code=1).stderr
+
+    site.synod("group", "reset-offsets", "workers", "--share", "--topic", TOPIC, "--to-earliest", "--execute")
+    topic_id = connection.ask("Metadata", topics=[{"name": TOPIC}])["topics"][0]["topic_id"]
+    epochs, lent = itertools.count(), []
+
+    def borrow():
+        response = connection.ask("ShareFetch", 1, **share_request("workers", topic_id, next(epochs), max_records=10, max_wait_ms=100))
+        lent.extend(offset for _, offsets in acquired(response) for offset in offsets)
+        return errors(response)
+
+    wait(lambda: borrow() == {CORRUPT_MESSAGE}, "the worker is told of the gap")
+    assert lent == [0]
+    site.synod("topic", "accept-gaps", TOPIC, "--execute")
+    wait(lambda: not borrow() and 5 in lent, "the worker passes the gaps")
+    assert lent == [0, 2, 4, 5]
+
+
+def test_gaps_are_not_listed_again_after_an_undelete(site):
+    start_with_six_segments(site)
+    lose_offsets_1_and_3(site)
+    site.synod("topic", "delete", TOPIC)
+    site.synod("topic", "undelete", TOPIC)
+    site.synod("produce", TOPIC, "last")
+    for broker in site.brokers.values():
+        flip_value(broker, b"value-5")
+    site.synod("topic", "verify", TOPIC, code=1)
+    wait(lambda: (5, 6) in listed_ranges(site), "a later gap is listed")
+    assert listed_ranges(site) == [(1, 2), (3, 4), (5, 6)]
 
 
 def test_cancelling_a_move_keeps_a_new_replica_that_may_fill_a_gap(site):

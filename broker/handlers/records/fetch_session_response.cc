@@ -8,6 +8,7 @@
 #include "broker/handlers/records/fetch_session.h"
 #include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/handlers/records/read_failure.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_start.h"
 #include "coordinator/base/log.h"
@@ -125,11 +126,8 @@ bool FetchSession::Fill(Entry* entry, Answer* answer, size_t* left, bool* found)
     } else if (absl::IsUnavailable(read.status())) {
       Load(*entry->partition);
     } else {
-      const replication::ReplicaRepair& repair = entry->partition->damage().repair();
-      const auto gap = absl::IsDataLoss(read.status()) ? repair.GapAt(entry->wish.fetch_offset) : std::nullopt;
-      // Clients retry a storage error in silence, and pass the other one on to the application.
-      const bool lost = !for_follower() && gap.has_value() && repair.IsLost(*gap);
-      entry->error = lost ? ErrorCode::kCorruptMessage : ErrorCode::kKafkaStorageError;
+      entry->error = for_follower() ? ErrorCode::kKafkaStorageError
+                                    : ErrorOfRead(*entry->partition, read.status(), entry->wish.fetch_offset);
       if (!absl::IsDataLoss(read.status()))
         SLOG_ERROR_LIMITED("{}: cannot read the log for a fetch: {}", entry->partition->name().ToString(),
                            std::string(read.status().message()));

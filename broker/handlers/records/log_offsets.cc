@@ -12,8 +12,8 @@
 #include "broker/handlers/records/leader_check.h"
 #include "broker/handlers/records/leaders.h"
 #include "broker/handlers/records/load_missing.h"
+#include "broker/handlers/records/read_failure.h"
 #include "broker/replication/replica_start.h"
-#include "coordinator/base/log.h"
 
 namespace synod::broker::handlers {
 namespace {
@@ -116,13 +116,9 @@ std::optional<ErrorCode> LogOffsets::AnswerByTime(const Question& question, cons
                                                   int64_t limit, Found* found) const {
   const absl::StatusOr<log::TimeMatch> match = question.timestamp == kLargestTimestamp
                                                    ? partition.log()->FindLargestTime(limit)
-                                                   : partition.log()->FindTime(question.timestamp, limit);
+                                                   : FindTimeUnlessDamaged(partition, question.timestamp, limit);
   if (absl::IsUnavailable(match.status())) return std::nullopt;
-  if (!match.ok()) {
-    SLOG_ERROR_LIMITED("{}: cannot look up an offset by timestamp: {}", partition.name().ToString(),
-                       std::string(match.status().message()));
-    return ErrorCode::kKafkaStorageError;
-  }
+  if (!match.ok()) return OnSearchFailed(parts_, partition, match.status());
   found->timestamp = match->timestamp_ms;
   found->offset = match->offset;
   found->leader_epoch = match->epoch.value();

@@ -22,6 +22,8 @@ bool IsPassingError(int16_t error_code) {
 absl::StatusOr<Offsets> OffsetsOfAllLed(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                         int64_t time, kafka::Isolation isolation) {
   SYNOD_ASSIGN_OR_RETURN(auto listed, RetryIfUnavailable(OffsetsFromLeaders(brokers, partitions, time, isolation)));
+  if (listed.error_code == Code(broker::ErrorCode::kCorruptMessage))
+    return absl::DataLossError("every replica has lost the records of that time; see `synod topic accept-gaps`");
   const absl::Status status = BrokerStatus(listed.error_code, "offsets");
   if (IsPassingError(listed.error_code)) return absl::AbortedError(status.message());
   SYNOD_RETURN_IF_ERROR(status);

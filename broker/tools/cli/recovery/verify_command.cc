@@ -91,7 +91,8 @@ bool PrintVerified(Environment& env, int32_t id, const Verified& verified) {
   for (const auto& replica : verified.damaged) {
     const std::string name = env.Shown(ToString({replica.topic, replica.partition}));
     JsonValue ranges = JsonValue::array();
-    if (replica.ranges.empty()) absl::StrAppend(&text, "  ", name, ": found damage, and repaired it\n");
+    if (replica.ranges.empty())
+      absl::StrAppend(&text, "  ", name, ": found damage, and now matches the other replicas\n");
     for (const auto& range : replica.ranges) {
       ranges.push_back({{"from_offset", range.from_offset}, {"end_offset", range.to_offset}});
       absl::StrAppend(&text, "  ", name, ": offsets ", range.from_offset, " to ", range.to_offset - 1,
