@@ -16,6 +16,8 @@ inline constexpr char kLetterOffsetHeader[] = "__dlq.errors.offset";
 inline constexpr char kLetterGroupHeader[] = "__dlq.errors.group";
 inline constexpr char kLetterDeliveriesHeader[] = "__dlq.errors.delivery.count";
 inline constexpr char kLetterMessageHeader[] = "__dlq.errors.message";
+// Kafka lacks this one. It tells the record's topic from a later one of the same name.
+inline constexpr char kLetterTopicIdHeader[] = "synod.topic.id";
 
 // Why a record waits for its dead letter. The numbers are stored.
 enum class LetterCause : uint8_t { kNone = 0, kDeliveryLimit = 1, kRejected = 2 };

@@ -71,6 +71,7 @@ absl::StatusOr<LetterBatch> MakeLetters(const replication::Partition& source, co
   BatchBuilder builder;
   std::vector<LetterRange> done;
   const std::string partition = absl::StrCat(source.name().partition);
+  const std::string topic_id = source.topic_id().ToString();
   for (const LetterRange& range : ranges) {
     const std::string deliveries = absl::StrCat(range.deliveries);
     for (int64_t offset = range.first; offset < range.end; ++offset) {
@@ -82,7 +83,8 @@ absl::StatusOr<LetterBatch> MakeLetters(const replication::Partition& source, co
       const std::vector<RecordHeader> headers = {
           {kLetterTopicHeader, source.name().topic}, {kLetterPartitionHeader, partition},
           {kLetterOffsetHeader, offset_text},        {kLetterGroupHeader, style.group},
-          {kLetterDeliveriesHeader, deliveries},     {kLetterMessageHeader, MessageOf(range.cause)}};
+          {kLetterDeliveriesHeader, deliveries},     {kLetterMessageHeader, MessageOf(range.cause)},
+          {kLetterTopicIdHeader, topic_id}};
       size_t bytes = kBatchHeaderBytes + kLetterOverheadBytes;
       for (const RecordHeader& header : headers) bytes += header.key.size() + header.value->size();
       const size_t copied = record->key.value_or("").size() + record->value.value_or("").size();

@@ -69,8 +69,9 @@ void LetterWriter::Attempt() {
   if (!state.has_value() || state->leader == kNoBroker)
     return fail(absl::StrCat("its partition ", target.partition, " has no leader"));
 
+  const TopicSettings limits = parts_.config->Settings(topic);
   const LetterStyle style{group_, settings.letters_copy_records,
-                          static_cast<size_t>(parts_.config->Settings(topic).max_message_bytes),
+                          static_cast<size_t>(std::min<int64_t>(limits.max_message_bytes, limits.segment_bytes)),
                           parts_.clock->WallMillis()};
   const absl::StatusOr<LetterBatch> letters = MakeLetters(source_, ranges_, style);
   if (absl::IsUnavailable(letters.status()))

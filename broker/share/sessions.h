@@ -13,6 +13,7 @@
 #include "broker/handlers/dispatch/handler.h"
 #include "broker/model/holdings.h"
 #include "broker/protocol/messages.h"
+#include "broker/share/idle_groups.h"
 #include "broker/share/session.h"
 
 namespace synod::broker::share {
@@ -63,6 +64,7 @@ class Sessions {
   void Close(Rows::iterator row, const std::shared_ptr<Reply>& reply);
 
   ShareWorld world_;
+  IdleGroups idle_groups_{&world_};
   Rows sessions_;
   Holdings members_;  // counts sessions_
   Holdings partitions_;

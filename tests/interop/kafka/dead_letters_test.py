@@ -158,13 +158,30 @@ def test_health_names_letters_that_a_new_leader_has_not_taken_up(cluster):
     assert [letter["offset"] for letter in letters(cluster, "left")] == [0]
 
 
-def test_a_record_that_is_younger_than_its_letter_is_not_sent_back(cluster):
+def test_a_record_is_sent_back_whatever_its_time_but_not_that_of_a_later_topic(cluster):
+    def reject_until(count):
+        with workers(cluster, "reused", lambda _: REJECT):
+            wait(lambda: len(letters(cluster, "reused", "--all", code=None)) == count, "it has a letter")
+
     make_queue(cluster, "reused", 0, "topic.name=dlq.reused")
     cluster.synod("produce", "reused", "--from-json", stdin=json.dumps({"value": "x", "timestamp_ms": int(time.time() + 600) * 1000}))
-    with workers(cluster, "reused", lambda _: REJECT):
-        wait(lambda: cluster.synod("group", "dead-letters", "reused", code=None).stdout, "it has a letter")
-    assert "younger than its letter" in cluster.synod("group", "dead-letters", "reused", "--resend", code=1).stderr
-    assert cluster.synod("consume", "reused", "--until-end").stdout == "x\n"
+    reject_until(1)
+    cluster.synod("group", "dead-letters", "reused", "--resend")
+    assert cluster.synod("consume", "reused", "--until-end").stdout == "x\nx\n"
+    reject_until(2)
+    cluster.synod("topic", "delete", "--force", "reused")
+    cluster.synod("topic", "create", "reused")
+    cluster.synod("produce", "reused", stdin="a\nb\n")
+    cluster.synod("group", "reset-offsets", "reused", "--share", "--topic", "reused", "--to-latest", "--execute")
+    assert "created again" in cluster.synod("group", "dead-letters", "reused", "--resend", code=1).stderr
+    assert cluster.synod("consume", "reused", "--until-end").stdout == "a\nb\n"
+
+
+def test_letters_fit_the_segments_of_their_topic(cluster):
+    cluster.synod("topic", "create", "dlq.small", *TAKES_LETTERS, "--config", "segment.bytes=1000")
+    make_queue(cluster, "small", 20, "topic.name=dlq.small")
+    with workers(cluster, "small", lambda _: REJECT):
+        wait(lambda: len(letters(cluster, "small")) == 20, "all have letters")
 
 
 def test_a_large_compressed_record_is_sent_back_and_an_obstacle_passes_no_letter(cluster):

@@ -228,6 +228,24 @@ TEST(ShareGroups, Q5ReadCommittedSkipsAbortedRecordsAndWaitsForOpenOnes) {
   EXPECT_EQ(c.Position(), "start 4, lag 0, on loan 0, given up 0, deleted 0");
 }
 
+TEST(ShareGroups, Q5AGroupWithoutWorkersPassesAbortedRecordsAndNoOthers) {
+  ShareCluster c;
+  EXPECT_EQ(c.Configure("share.isolation.level", "read_committed"), "NONE");
+  EXPECT_EQ(c.Reset(0), "NONE");
+  auto producer = c.NewProducer();
+  const auto transact = [&](bool commit) {
+    ASSERT_EQ(c.Produce(producer, 0, "x"), ErrorCode::kNone);
+    ASSERT_EQ(c.End(&producer, commit), ErrorCode::kNone);
+    c.Run(absl::Seconds(12));
+  };
+  transact(false);
+  EXPECT_EQ(c.Position(), "start 2, lag 0, on loan 0, given up 0, deleted 0");
+  transact(true);
+  transact(false);
+  EXPECT_THAT(c.Position(), testing::StartsWith("start 2, "));
+  EXPECT_EQ(c.Fetch("a"), "2-2x1");
+}
+
 TEST(ShareGroups, Q4AResetNeedsAnEmptyGroupAndReachesALeaderThatRemembersIt) {
   ShareCluster c;
   c.Start(2);

@@ -1,0 +1,49 @@
+#include "broker/share/idle_groups.h"
+
+#include <optional>
+
+#include "broker/cluster/znode_layout.h"
+
+namespace synod::broker::share {
+namespace {
+
+constexpr absl::Duration kIdleLookInterval = absl::Seconds(10);
+constexpr absl::Duration kIdleVisitInterval = absl::Milliseconds(100);
+
+}  // namespace
+
+void IdleGroups::Schedule() {
+  timer_ = world_.parts.replicas->deadlines()->After(visits_.empty() ? kIdleLookInterval : kIdleVisitInterval, [this] {
+    if (visits_.empty()) BeginVisits();
+    std::erase_if(visits_, [](const auto& partition) { return !partition->SkipHiddenRecords(); });
+    Schedule();
+  });
+}
+
+// Only a group's own settings can ask for that.
+std::vector<std::string> IdleGroups::ReadCommittedGroups() const {
+  std::vector<std::string> groups;
+  const auto& configs = world_.parts.image->client_configs();
+  for (auto entry = configs.lower_bound(std::string(cluster::kGroupEntityPrefix));
+       entry != configs.end() && entry->first.starts_with(cluster::kGroupEntityPrefix); ++entry) {
+    std::optional<std::string> group = cluster::UnescapeName(entry->first.substr(cluster::kGroupEntityPrefix.size()));
+    if (group && cluster::SettingsOfShareGroup(*world_.parts.options, *world_.parts.image, *group).read_committed)
+      groups.push_back(*std::move(group));
+  }
+  return groups;
+}
+
+void IdleGroups::BeginVisits() {
+  std::map<PartitionId, int64_t> earlier = std::exchange(looked_until_, {});
+  if (std::exchange(groups_, ReadCommittedGroups()) != groups_) earlier.clear();
+  if (groups_.empty()) return;
+  world_.parts.replicas->ForEach([&](const replication::Partition* partition) {
+    if (partition->CheckLeader(-1) != ErrorCode::kNone || !partition->log()->has_held_transactions()) return;
+    const PartitionId id{partition->topic_id(), partition->name().partition};
+    const int64_t until = looked_until_[id] = partition->last_stable_offset();
+    if (earlier[id] >= until || partition->log()->AbortedTransactions(earlier[id], until).empty()) return;
+    for (const std::string& group : groups_) visits_.push_back(world_.Open(group, id));
+  });
+}
+
+}  // namespace synod::broker::share
