@@ -235,6 +235,16 @@ def test_a_copy_says_when_retention_will_delete_it(production):
     eventually(lambda: "retention" not in copy(7200), "the broker knows the setting", DEADLINE_SECONDS)
 
 
+def test_a_copy_keeps_a_timestamp_of_0_and_a_zero_byte_in_the_name_of_a_header(production):
+    production.synod("topic", "create", "odd", "--partitions", 5, "--config", "retention.ms=-1")
+    records = [{"key": "k", "value": str(number), "timestamp_ms": time_ms, "headers": [{"name": f"a\0{number}", "value": "b"}]}
+               for number, time_ms in enumerate([5, 0, 0, 7])]
+    production.synod("produce", "odd", "--from-json", stdin="".join(json.dumps(record) + "\n" for record in records))
+    read = [json.loads(line) for line in production.synod("--json", "consume", "odd", "--until-end").stdout.splitlines()]
+    assert [{name: each[name] for name in records[0]} for each in read] == records
+    assert len({each["partition"] for each in read}) == 1
+
+
 def test_several_topics(production):
     for topic in ("a", "b"):
         production.synod("topic", "create", topic)

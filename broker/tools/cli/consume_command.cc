@@ -140,12 +140,27 @@ class Reader {
   // These return the exit code if that was all.
   std::optional<int> ExitAtEnd() {
     const absl::StatusOr<bool> reached = end_.Reached();
+    if (absl::IsCancelled(reached.status())) return std::nullopt;  // Run reports the interruption
     if (!reached.ok()) return FailBrokers(env_, reached.status(), o_.topic);
     return *reached ? std::optional(kExitOk) : std::nullopt;
   }
 
   std::optional<int> ExitIfRefused(const absl::Status& refusal) {
     return refusal.ok() ? std::nullopt : std::optional(FailBrokers(env_, refusal, o_.topic));
+  }
+
+  // Reads the record once more, without librdkafka. False: that has failed.
+  bool RestoreHeaders(Record* record) {
+    const TopicPartition partition{record->topic, record->partition};
+    if (refetched_from_ != partition || !refetched_.records.contains(record->offset)) {
+      if (!brokers_.Refresh(o_.topics).ok()) return false;
+      refetched_ = FetchRecords(brokers_, partition, record->offset, kafka::Isolation::kReadUncommitted)
+                       .value_or(FetchedRecords());
+      refetched_from_ = partition;
+    }
+    const auto found = refetched_.records.find(record->offset);
+    if (found != refetched_.records.end()) record->headers = found->second.headers;
+    return found != refetched_.records.end();
   }
 
   // librdkafka skips a batch whose checksum is wrong. This has the leader repair it, and goes back to it once.
@@ -180,7 +195,9 @@ class Reader {
       read_[partition] = message.offset;
       return ExitAtEnd();
     }
-    Record record = ToRecord(message, &cut_header_);
+    bool cut = false;
+    Record record = ToRecord(message, &cut);
+    if (cut && !RestoreHeaders(&record)) cut_header_ = true;
     const absl::Status searchable = Decode(&record);
     const bool matches = o_.filter.empty() || RecordMatches(matcher_, record);
     if (!matches && absl::IsUnavailable(searchable) && !o_.group.empty()) {
@@ -256,6 +273,8 @@ class Reader {
   Offsets read_;  // printed or filtered out since the last flush: the next offset of each
   std::set<std::pair<TopicPartition, int64_t>> reread_;  // the corrupt batches
   int64_t seen_ = 0, unsearched_ = 0;
+  TopicPartition refetched_from_;
+  FetchedRecords refetched_;
   bool told_ = false, cut_header_ = false;
 };
 
@@ -359,15 +378,16 @@ int Consume(Environment& env, ConsumeOptions o) {
   const rd_kafka_metadata_t* metadata = nullptr;
   if (rd_kafka_metadata(client.handle(), 0, nullptr, &metadata, 1000) == RD_KAFKA_RESP_ERR_NO_ERROR)
     rd_kafka_metadata_destroy(metadata);
-  ConsumeEnd end(o, *partitions, until_ms, *access.brokers, client);
+  ConsumeEnd end(env, o, *partitions, until_ms, *access.brokers, client);
   if (const absl::Status begun = end.Begin(); !begun.ok())
-    return Leave(env, o, client, FailBrokers(env, begun, o.topic));
+    return Leave(env, o, client,
+                 env.interrupted() ? env.Interrupted("nothing was read") : FailBrokers(env, begun, o.topic));
   if (!o.group.empty()) WarnOfCommitsOutsideLogs(env, o, *access.brokers, client, *partitions, *from);
   int code = o.joins_group() ? SubscribeToTopic(env, o, client)
                              : AssignPartitions(env, o, *access.brokers, client, *partitions, *from, end.ends());
   Reader reader(env, o, *access.brokers, client, end, decoder.has_value() ? &*decoder : nullptr);
   if (code == kExitOk) code = reader.Run();
-  if (end.WarnOfOpenTransactions(env) && code == kExitOk) code = kExitRefused;
+  if (end.WarnOfOpenTransactions() && code == kExitOk) code = kExitRefused;
   if (const absl::Status whole = end.CheckComplete(topics); !whole.ok()) code = FailBrokers(env, whole, o.topic);
   return Leave(env, o, client, code);
 }

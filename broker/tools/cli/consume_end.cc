@@ -13,12 +13,12 @@
 #include "broker/tools/cli/record_text.h"
 #include "broker/tools/cli/result_warning.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/waiting.h"
 
 namespace synod::cli {
 namespace {
 
 constexpr absl::Duration kGroupCheckInterval = absl::Seconds(2);
-constexpr absl::Duration kTransactionPoll = absl::Milliseconds(100);
 
 // False if the offsets from the last stable one to `end` hold only records of transactions that are still open.
 bool MayHideCommitted(BrokerConnections& brokers, const TopicPartition& partition, int64_t stable, int64_t end) {
@@ -32,9 +32,9 @@ bool MayHideCommitted(BrokerConnections& brokers, const TopicPartition& partitio
 
 }  // namespace
 
-ConsumeEnd::ConsumeEnd(const ConsumeOptions& o, std::vector<TopicPartition> partitions, std::optional<int64_t> until_ms,
-                       BrokerConnections& brokers, KafkaClient& client)
-    : o_(o), partitions_(std::move(partitions)), until_ms_(until_ms), brokers_(brokers), client_(client) {}
+ConsumeEnd::ConsumeEnd(Environment& env, const ConsumeOptions& o, std::vector<TopicPartition> partitions,
+                       std::optional<int64_t> until_ms, BrokerConnections& brokers, KafkaClient& client)
+    : env_(env), o_(o), partitions_(std::move(partitions)), until_ms_(until_ms), brokers_(brokers), client_(client) {}
 
 absl::Status ConsumeEnd::Begin() {
   if (!o_.has_end()) return absl::OkStatus();
@@ -45,21 +45,30 @@ absl::Status ConsumeEnd::Begin() {
 absl::Status ConsumeEnd::FixEnds() {
   SYNOD_ASSIGN_OR_RETURN(const auto written, LogsOf(brokers_, partitions_));
   // Most transactions end within moments, and then the committed records behind them can be read.
-  const absl::Duration deadline = client::MonotonicNow() + absl::Milliseconds(brokers_.timeout_ms());
-  for (;; absl::SleepFor(kTransactionPoll)) {
-    SYNOD_ASSIGN_OR_RETURN(const auto readable, LogsOf(brokers_, partitions_, std::nullopt, o_.isolation_level()));
-    hidden_.clear();
-    incomplete_.clear();
-    for (const TopicPartition& partition : partitions_) {
-      if (!readable.contains(partition) || !written.contains(partition))
-        return absl::UnavailableError(ToString(partition) + " has no leader to read from");
-      const int64_t last = written.at(partition).end, end = std::min(readable.at(partition).end, last);
-      ends_[partition] = end;
-      if (end < last) hidden_[partition] = last - end;
-      if (MayHideCommitted(brokers_, partition, end, last)) incomplete_.insert(partition);
-    }
-    if (incomplete_.empty() || client::MonotonicNow() >= deadline) return absl::OkStatus();
+  absl::Status failed;
+  const auto look = [&](const Interrupts&) -> std::string {
+    failed = FindEnds(written);
+    if (!failed.ok() || incomplete_.empty()) return "";
+    return "a transaction is open in " + PartitionsText({incomplete_.begin(), incomplete_.end()}, /*with_topics=*/true);
+  };
+  const auto go_on = [](const std::string&) { return absl::OkStatus(); };
+  SYNOD_RETURN_IF_ERROR(WaitUntilClear(env_, {absl::Milliseconds(brokers_.timeout_ms()), go_on}, look));
+  return failed;
+}
+
+absl::Status ConsumeEnd::FindEnds(const std::map<TopicPartition, LogRange>& written) {
+  SYNOD_ASSIGN_OR_RETURN(const auto readable, LogsOf(brokers_, partitions_, std::nullopt, o_.isolation_level()));
+  hidden_.clear();
+  incomplete_.clear();
+  for (const TopicPartition& partition : partitions_) {
+    if (!readable.contains(partition) || !written.contains(partition))
+      return absl::UnavailableError(ToString(partition) + " has no leader to read from");
+    const int64_t last = written.at(partition).end, end = std::min(readable.at(partition).end, last);
+    ends_[partition] = end;
+    if (end < last) hidden_[partition] = last - end;
+    if (MayHideCommitted(brokers_, partition, end, last)) incomplete_.insert(partition);
   }
+  return absl::OkStatus();
 }
 
 // A member gets only its share of the partitions, and joining would also take records from the others.
@@ -131,7 +140,7 @@ absl::Status ConsumeEnd::CheckComplete(const kafka::Topics& before) const {
 }
 
 // For read_committed, a partition ends where its oldest open transaction begins.
-bool ConsumeEnd::WarnOfOpenTransactions(Environment& env) const {
+bool ConsumeEnd::WarnOfOpenTransactions() const {
   if (!reached_ || hidden_.empty()) return false;
   int64_t offsets = 0;
   std::vector<TopicPartition> partitions;
@@ -139,7 +148,7 @@ bool ConsumeEnd::WarnOfOpenTransactions(Environment& env) const {
     offsets += count;
     partitions.push_back(partition);
   }
-  WarnOfResult(env, "OpenTransaction",
+  WarnOfResult(env_, "OpenTransaction",
                absl::StrCat("an open transaction kept the last ", Counted(offsets, "offset"), " of ",
                             PartitionsText(partitions, o_.topics.size() > 1),
                             " from being read; see `synod transaction list --topic ", partitions[0].topic,

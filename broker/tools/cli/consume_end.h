@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "broker/tools/cli/consume_options.h"
 #include "broker/tools/cli/kafka_client.h"
+#include "broker/tools/cli/log_position.h"
 #include "coordinator/cli/environment.h"
 
 namespace synod::cli {
@@ -17,9 +18,9 @@ namespace synod::cli {
 // ends earlier at its first record of that time or later, which is where --from would start.
 class ConsumeEnd {
  public:
-  // `until_ms` is the time of --until. `o`, `brokers` and `client` must outlive it.
-  ConsumeEnd(const ConsumeOptions& o, std::vector<TopicPartition> partitions, std::optional<int64_t> until_ms,
-             BrokerConnections& brokers, KafkaClient& client);
+  // `until_ms` is the time of --until. The other references must outlive it.
+  ConsumeEnd(Environment& env, const ConsumeOptions& o, std::vector<TopicPartition> partitions,
+             std::optional<int64_t> until_ms, BrokerConnections& brokers, KafkaClient& client);
 
   // Call before reading. It waits up to the timeout for open transactions. An error: not everything can be read.
   absl::Status Begin();
@@ -38,12 +39,15 @@ class ConsumeEnd {
   absl::Status CheckComplete(const kafka::Topics& before) const;
   // If the end was reached, tells which partitions ended early because of an open transaction. Returns whether
   // committed records may lie behind one.
-  bool WarnOfOpenTransactions(Environment& env) const;
+  bool WarnOfOpenTransactions() const;
 
  private:
   absl::Status FixEnds();
+  // `written` are the logs with the records of open transactions.
+  absl::Status FindEnds(const std::map<TopicPartition, LogRange>& written);
   absl::Status CheckAloneInGroup();
 
+  Environment& env_;
   const ConsumeOptions& o_;
   const std::vector<TopicPartition> partitions_;
   const std::optional<int64_t> until_ms_;

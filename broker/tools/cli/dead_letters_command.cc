@@ -19,6 +19,7 @@
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/partition_records.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
 
@@ -28,7 +29,7 @@ namespace {
 constexpr size_t kLetterPreviewBytes = 60;
 // A larger record has a batch of its own, so that it fits as it did before.
 constexpr size_t kResentBatchBytes = 16 << 10;
-// A record that is so much younger than its letter may be another one, as in a topic that was created again.
+// For letters without a topic id: a record that is so much younger than its letter is probably another one.
 constexpr int64_t kLetterClockSlackMs = 10'000;
 
 struct DeadLetterOptions {
@@ -108,7 +109,9 @@ class DeadLetters {
   absl::Status Flush(const TopicPartition& partition, int64_t offset) {
     if (!o_.resend) return absl::OkStatus();
     outgoing_bytes_ = 0;
-    SYNOD_RETURN_IF_ERROR(WithWayOut(AppendRecords(brokers_, outgoing_to_, std::exchange(outgoing_, {})), partition));
+    const auto appended =
+        AppendRecords(brokers_, outgoing_to_, std::exchange(outgoing_, {}), SystemClock().WallMillis());
+    SYNOD_RETURN_IF_ERROR(WithWayOut(appended.status(), partition));
     const absl::Status status = CommitOffsets(brokers_, bookmark_group_, {{partition, offset}});
     return {status.code(),
             absl::StrCat("cannot commit the offsets of group ", bookmark_group_, ": ", status.message())};
@@ -161,6 +164,10 @@ class DeadLetters {
         letter.offset >= cached_.end) {
       SYNOD_ASSIGN_OR_RETURN(cached_,
                              FetchRecords(brokers_, letter.source, letter.offset, kafka::Isolation::kReadCommitted));
+      if (cached_source_ != letter.source) {
+        SYNOD_ASSIGN_OR_RETURN(const kafka::Topic topic, brokers_.Topic(letter.source.topic));
+        std::ranges::copy(topic.id, cached_topic_id_.bytes.begin());
+      }
       cached_source_ = letter.source;
       if (cached_.undecided)
         return absl::UnavailableError(
@@ -171,7 +178,10 @@ class DeadLetters {
     if (found != records.end() &&
         (!has_copy || (found->second.key == letter.record.key && found->second.value == letter.record.value))) {
       if (found->second.aborted) return Skip(letter, "its transaction was aborted");
-      if (!has_copy && found->second.time_ms > letter.record.time_ms + kLetterClockSlackMs)
+      const std::string topic_id = letter.record.Header(broker::kLetterTopicIdHeader);
+      if (!has_copy && !topic_id.empty() && topic_id != cached_topic_id_.ToString())
+        return Skip(letter, "its topic was created again or restored, and the letter has no copy");
+      if (!has_copy && topic_id.empty() && found->second.time_ms > letter.record.time_ms + kLetterClockSlackMs)
         return Skip(letter, "the record there is younger than its letter, so the topic was probably created again");
       return std::optional(found->second);
     }
@@ -223,6 +233,7 @@ class DeadLetters {
   std::vector<OwnedRecord> outgoing_;
   size_t outgoing_bytes_ = 0;
   TopicPartition cached_source_;
+  broker::TopicId cached_topic_id_;
   FetchedRecords cached_;
   size_t shown_ = 0, lost_ = 0;
 };

@@ -7,7 +7,6 @@
 #include "broker/tools/client/aborted_batches.h"
 #include "broker/tools/client/call.h"
 #include "broker/tools/client/verified_fetch.h"
-#include "coordinator/base/system_clock.h"
 
 namespace synod::cli {
 namespace {
@@ -70,15 +69,16 @@ absl::StatusOr<FetchedRecords> FetchRecordsOnce(kafka::KafkaConnection& leader, 
   return result;
 }
 
-absl::Status AppendBatch(BrokerConnections& brokers, const TopicPartition& name, const std::string& batch) {
+absl::StatusOr<int64_t> AppendBatch(BrokerConnections& brokers, const TopicPartition& name, const std::string& batch) {
   const broker::protocol::ProduceRequest request{
       {}, /*acks=*/-1, brokers.timeout_ms(), {{name.topic, {{name.partition, batch}}}}};
   SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.SendOnce([&] { return brokers.LeaderOf(name); },
                                                                [&](auto& to) { return kafka::Call(to, request); }));
   if (response.responses.empty() || response.responses[0].partition_responses.empty())
     return absl::DeadlineExceededError("the response lacks " + ToString(name));
-  const int16_t error_code = response.responses[0].partition_responses[0].error_code;
-  return error_code == 0 ? absl::OkStatus() : kafka::Refusal(ToString(name), error_code);
+  const auto& answer = response.responses[0].partition_responses[0];
+  if (answer.error_code != 0) return kafka::Refusal(ToString(name), answer.error_code);
+  return answer.base_offset;
 }
 
 }  // namespace
@@ -101,16 +101,16 @@ absl::StatusOr<FetchedRecords> FetchRecords(BrokerConnections& brokers, const To
   });
 }
 
-absl::Status AppendRecords(BrokerConnections& brokers, const TopicPartition& partition,
-                           const std::vector<OwnedRecord>& records) {
-  if (records.empty()) return absl::OkStatus();
+absl::StatusOr<int64_t> AppendRecords(BrokerConnections& brokers, const TopicPartition& partition,
+                                      const std::vector<OwnedRecord>& records, int64_t time_ms) {
+  if (records.empty()) return -1;
   const broker::Codec codec = records.front().codec;
   broker::BatchBuilder batch({.attributes = static_cast<int16_t>(codec)});
   for (const OwnedRecord& record : records) {
     std::vector<broker::RecordHeader> headers;
     headers.reserve(record.headers.size());
     for (const auto& [name, value] : record.headers) headers.push_back({name, value});
-    batch.Add(record.key, record.value, SystemClock().WallMillis(), headers);
+    batch.Add(record.key, record.value, time_ms, headers);
   }
   return AppendBatch(brokers, partition,
                      codec == broker::Codec::kNone

@@ -36,8 +36,9 @@ struct FetchedRecords {
 absl::StatusOr<FetchedRecords> FetchRecords(BrokerConnections& brokers, const TopicPartition& partition, int64_t offset,
                                             kafka::Isolation isolation);
 
-// As one batch with the codec of the first, the present time and acks=all. DeadlineExceeded: it may have been written.
-absl::Status AppendRecords(BrokerConnections& brokers, const TopicPartition& partition,
-                           const std::vector<OwnedRecord>& records);
+// As one batch with the codec of the first, the timestamp `time_ms` and acks=all. Returns the offset of the first, or
+// -1 if there is none. DeadlineExceeded: it may have been written.
+absl::StatusOr<int64_t> AppendRecords(BrokerConnections& brokers, const TopicPartition& partition,
+                                      const std::vector<OwnedRecord>& records, int64_t time_ms);
 
 }  // namespace synod::cli

@@ -12,6 +12,7 @@
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/kafka_client.h"
 #include "broker/tools/cli/kafka_topics.h"
+#include "broker/tools/cli/partition_records.h"
 #include "broker/tools/cli/produce_refusals.h"
 #include "broker/tools/cli/record_json.h"
 #include "broker/tools/cli/record_text.h"
@@ -57,6 +58,10 @@ class Outcomes {
     const absl::Status status = KafkaStatus(message.err, "");
     unanswered_ = unanswered_ || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
     unknown_ = unknown_ || rd_kafka_message_status(&message) == RD_KAFKA_MSG_STATUS_POSSIBLY_PERSISTED;
+  }
+  void TakeWrittenAtTimeZero(int32_t partition, int64_t offset) {
+    production_.Written(partition, offset);
+    oldest_ms_ = 0;
   }
   // Once: a misspelled name must not go unnoticed.
   void TellTopicCreated(Environment& env, const std::string& topic) {
@@ -118,6 +123,27 @@ absl::Status Send(KafkaClient& client, const ProduceOptions& o, NewRecord record
   }
 }
 
+// librdkafka would give such a record the current time, so it is sent without it, after all earlier ones.
+absl::Status SendAtTimeZero(KafkaClient& client, BrokerConnections& brokers, const ProduceOptions& o, NewRecord record,
+                            Outcomes* outcomes) {
+  if (rd_kafka_flush(client.handle(), -1) != RD_KAFKA_RESP_ERR_NO_ERROR || outcomes->production().failed() > 0)
+    return absl::FailedPreconditionError("earlier records were refused");
+  SYNOD_ASSIGN_OR_RETURN(const kafka::Topic topic, brokers.Topic(o.topic));
+  const auto count = static_cast<int32_t>(topic.partitions.size());
+  int32_t partition = o.keep_partition ? *record.partition : o.partition;
+  if (partition == RD_KAFKA_PARTITION_UA) {
+    partition = record.key.has_value() ? rd_kafka_msg_partitioner_murmur2(nullptr, record.key->data(),
+                                                                          record.key->size(), count, nullptr, nullptr)
+                                       : static_cast<int32_t>(outcomes->production().written() % count);
+  }
+  if (partition >= count) return absl::FailedPreconditionError(absl::StrCat(o.topic, " has no partition ", partition));
+  record.headers.insert(record.headers.end(), o.headers.begin(), o.headers.end());
+  SYNOD_ASSIGN_OR_RETURN(const int64_t offset, AppendRecords(brokers, {o.topic, partition},
+                                                             {{0, record.key, record.value, record.headers}}, 0));
+  outcomes->TakeWrittenAtTimeZero(partition, offset);
+  return absl::OkStatus();
+}
+
 // nullopt: the line is skipped. InvalidArgument names the line.
 absl::StatusOr<std::optional<NewRecord>> RecordOfLine(const ProduceOptions& o, const std::string& line,
                                                       int64_t number) {
@@ -137,21 +163,23 @@ absl::StatusOr<std::optional<NewRecord>> RecordOfLine(const ProduceOptions& o, c
   return NewRecord{std::move(parted->first), std::move(parted->second)};
 }
 
-absl::Status SendLine(KafkaClient& client, const ProduceOptions& o, const Outcomes& outcomes, const std::string& line,
-                      int64_t number) {
+absl::Status SendLine(KafkaClient& client, BrokerConnections& brokers, const ProduceOptions& o, Outcomes& outcomes,
+                      const std::string& line, int64_t number) {
   SYNOD_ASSIGN_OR_RETURN(std::optional<NewRecord> record, RecordOfLine(o, line, number));
   if (!record.has_value()) return absl::OkStatus();
   rd_kafka_poll(client.handle(), 0);
   const bool stops = outcomes.refuses_all() || (o.from_json && outcomes.production().failed() > 0);
   const absl::Status sent = stops ? absl::FailedPreconditionError("earlier records were refused")
-                                  : Send(client, o, *std::move(record), number);
+                            : record->timestamp_ms == 0
+                                ? SendAtTimeZero(client, brokers, o, *std::move(record), &outcomes)
+                                : Send(client, o, *std::move(record), number);
   return sent.ok() ? sent : absl::Status(sent.code(), absl::StrCat("line ", number, ": ", sent.message()));
 }
 
 // Sends all lines of the input until Ctrl-C. What else makes it stop early is returned; the lines before are on their
 // way.
-absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptions& o, const Outcomes& outcomes,
-                       const Interrupts& interrupts) {
+absl::Status SendLines(Environment& env, KafkaClient& client, BrokerConnections& brokers, const ProduceOptions& o,
+                       Outcomes& outcomes, const Interrupts& interrupts) {
   // A person who types would find the line of the progress in their own.
   Progress progress(env.io.in_is_terminal ? nullptr : env.ProgressStream(), "produce " + o.topic, 0);
   int64_t number = 0;
@@ -162,7 +190,7 @@ absl::Status SendLines(Environment& env, KafkaClient& client, const ProduceOptio
                      ? "the lines end with CRLF, and each record keeps its CR; to remove it, use `tr -d '\\r'`"
                      : "only LF ends a record, so the first one includes a CR; to split at it, use `tr '\\r' '\\n'`");
     }
-    if (const absl::Status sent = SendLine(client, o, outcomes, line, number); !sent.ok())
+    if (const absl::Status sent = SendLine(client, brokers, o, outcomes, line, number); !sent.ok())
       return {sent.code(), absl::StrCat(sent.message(), "; this line and the following ones were not sent")};
     progress.Set(static_cast<uint64_t>(outcomes.production().written()));
   }
@@ -243,7 +271,7 @@ int Produce(Environment& env, ProduceOptions o) {
   for (const std::string& value : o.values) {
     if (stopped.ok()) stopped = Send(client, o, {o.key, value});
   }
-  if (o.values.empty() && !o.null) stopped = SendLines(env, client, o, outcomes, interrupts);
+  if (o.values.empty() && !o.null) stopped = SendLines(env, client, *asking.brokers, o, outcomes, interrupts);
   // Every record has an answer by its timeout.
   while (rd_kafka_flush(client.handle(), 1000) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
   }

@@ -80,9 +80,6 @@ absl::StatusOr<NewRecord> ParseRecordJson(std::string_view line) {
   if (const auto time = json.find("timestamp_ms"); time != json.end()) {
     if (!time->is_null() && !IsInt64(*time)) return BadRecordMember("timestamp_ms", "a 64-bit integer or null");
     record.timestamp_ms = time->is_null() ? -1 : time->get<int64_t>();
-    // librdkafka would replace it with the current time.
-    if (record.timestamp_ms == 0)
-      return absl::InvalidArgumentError("a timestamp of 0 cannot be produced; change or remove \"timestamp_ms\"");
   }
   if (const auto partition = json.find("partition"); partition != json.end()) {
     if (!partition->is_number_unsigned() || partition->get<uint64_t>() > INT32_MAX)

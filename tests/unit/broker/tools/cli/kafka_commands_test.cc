@@ -211,7 +211,6 @@ TEST_F(KafkaCommandsTest, AJsonLineThatCannotBeKeptIsRefusedWithItsNumber) {
            {R"({"value":"v","headers":[{"name":null,"value":"b"}]})", "\"headers\" must be"},
            {R"({"value":"v","timestamp_ms":1.5})", "\"timestamp_ms\" must be"},
            {R"({"value":"v","timestamp_ms":9223372036854775808})", "\"timestamp_ms\" must be"},
-           {R"({"value":"v","timestamp_ms":0})", "a timestamp of 0"},
            {R"({"value":"v","partition":-1})", "\"partition\" must be"},
            {R"({"value":"v"})", "--keep-partition needs"}}) {
     EXPECT_EQ(Kafka({"produce", "orders", "--from-json", "--keep-partition"}, "\n" + line + "\n"), 1) << reason;
