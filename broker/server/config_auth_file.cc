@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
-#include "coordinator/runtime/process/small_file.h"
+#include "coordinator/base/system_file.h"
 
 namespace synod::broker::server {
 namespace {
@@ -37,7 +37,7 @@ absl::Status LoadAuthFile(BrokerConfig* config) {
   const std::string& path = config->ensemble_auth_file;
   if (path.empty()) return absl::OkStatus();
   const std::string where = absl::StrCat("synod.zookeeper.auth.file=", path, ": ");
-  const absl::StatusOr<std::string> text = process::ReadSmallFile(path, kMaxAuthFileBytes);
+  const absl::StatusOr<std::string> text = ReadSmallFile(path, kMaxAuthFileBytes);
   if (!text.ok())
     return {text.status().code(), absl::StrCat(where, "the file cannot be read: ", text.status().message())};
   const absl::StatusOr<std::string> digest = ParseDigest(*text);

@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/hex.h"
 #include "coordinator/base/printable.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/cli/acl_text.h"
-#include "coordinator/cli/credential_file.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/input.h"
 #include "coordinator/cli/json_output.h"
@@ -89,9 +89,9 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
       UsageError("--auth-file " + shown + ": " + std::string(credential.status().message()) + profile.file_advice);
       return false;
     }
-    if (absl::StripAsciiWhitespace(credential->credential).size() != credential->credential.size())
+    if (absl::StripAsciiWhitespace(*credential).size() != credential->size())
       Notice("--auth-file: the white space at the start or end of the line is part of the credential");
-    out->push_back(*std::move(credential));
+    out->push_back({"digest", *std::move(credential)});
   }
   return true;
 }

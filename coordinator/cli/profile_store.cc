@@ -13,8 +13,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/runtime/files/posix_file.h"
-#include "coordinator/runtime/process/small_file.h"
 #include "coordinator/server/backup/private_file.h"
 
 namespace synod::cli {
@@ -56,7 +56,7 @@ absl::Status CheckOthersCannotChange(const std::string& path, mode_t type) {
 absl::StatusOr<std::string> ReadProfileFile(const std::string& directory, const std::string& path) {
   SYNOD_RETURN_IF_ERROR(CheckOthersCannotChange(directory, S_IFDIR));
   SYNOD_RETURN_IF_ERROR(CheckOthersCannotChange(path, S_IFREG));
-  absl::StatusOr<std::string> text = process::ReadSmallFile(path);
+  absl::StatusOr<std::string> text = ReadSmallFile(path);
   return text.ok() ? text
                    : absl::FailedPreconditionError(absl::StrCat("cannot read ", path, ": ", text.status().message()));
 }

@@ -2,17 +2,15 @@
 
 #include <sys/stat.h>
 
-#include <algorithm>
 #include <cerrno>
-#include <fstream>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/access/policy.h"
 #include "coordinator/access/schemes.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/base/system_random.h"
-#include "coordinator/base/text_file.h"
 #include "coordinator/runtime/files/posix_file.h"
 #include "coordinator/server/backup/private_file.h"
 
@@ -40,20 +38,11 @@ absl::StatusOr<std::string> LoadAdminToken(const std::string& data_dir) {
     return absl::FailedPreconditionError(
         absl::StrCat(path, " is open to every user of this machine; delete it and restart to get a new token"));
   }
-  std::ifstream in(path);
-  if (!in.is_open()) return absl::ErrnoToStatus(errno, "cannot read " + path);
-  std::string line;
-  std::getline(in, line);
-  // Read as `synod --auth-file` reads it, so that the same file always proves the same identity.
-  line = std::string(SkipByteOrderMark(line).value_or(std::string_view()));
-  if (line.ends_with('\r')) line.pop_back();
-  if (line.starts_with("digest:") && std::count(line.begin(), line.end(), ':') > 1) line.erase(0, line.find(':') + 1);
-  const size_t colon = line.find(':');
-  if (colon == 0 || colon == std::string::npos || colon + 1 == line.size()) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(path, " must contain one line, USER:PASSWORD; delete it and restart to get a new token"));
-  }
-  return access::DigestId(line);
+  const absl::StatusOr<std::string> line = ReadCredentialFile(path);
+  if (line.ok()) return access::DigestId(*line);
+  if (absl::IsNotFound(line.status())) return absl::UnavailableError(absl::StrCat(path, ": ", line.status().message()));
+  return absl::FailedPreconditionError(
+      absl::StrCat(path, " must contain one line, USER:PASSWORD; delete it and restart to get a new token"));
 }
 
 }  // namespace synod::server

@@ -1,12 +1,32 @@
 #include "coordinator/server/roster_follower.h"
 
+#include <filesystem>
 #include <utility>
 
 #include "absl/strings/str_replace.h"
 #include "coordinator/base/log.h"
 #include "coordinator/base/server_number.h"
+#include "coordinator/base/status_macros.h"
+#include "coordinator/runtime/files/posix_file.h"
+#include "coordinator/server/backup/private_file.h"
 
 namespace synod::server {
+namespace {
+
+// Follows symbolic links and keeps the permissions. Blocks.
+absl::Status ReplaceFile(const std::string& path, const std::string& text) {
+  std::error_code error;
+  const std::filesystem::path target = std::filesystem::canonical(path, error);
+  if (error) return absl::UnavailableError(error.message());
+  storage::PosixFileSystem fs;
+  SYNOD_ASSIGN_OR_RETURN(const auto staged, backup::PrivateFile::Create(&fs, target));
+  SYNOD_RETURN_IF_ERROR(staged->file()->WriteAt(0, text));
+  const std::filesystem::perms mode = std::filesystem::status(target, error).permissions();
+  if (!error) std::filesystem::permissions(staged->temporary_path(), mode, error);
+  return error ? absl::UnavailableError(error.message()) : staged->Commit();
+}
+
+}  // namespace
 
 void RosterFollower::Start(const std::string& lines, bool changed_online) {
   started_ = true;

@@ -1,17 +1,15 @@
 // Reads an endpoint's files, and finds its key and chain in them.
-#include <fcntl.h>
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdlib>
-#include <system_error>
 #include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/tls/material.h"
 #include "coordinator/tls/store.h"
@@ -21,23 +19,9 @@ namespace synod::tls {
 namespace {
 
 absl::StatusOr<std::string> ReadStoreFile(const std::string& path) {
-  constexpr size_t kBytesMax = 16 << 20;
-  const auto failure = [](int error) {
-    return absl::InvalidArgumentError("cannot read the file: " + std::generic_category().message(error));
-  };
-  const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (descriptor < 0) return failure(errno);
-  std::string bytes;
-  char buffer[16 << 10];
-  int error = 0;
-  for (ssize_t size = 0; error == 0 && (size = read(descriptor, buffer, sizeof buffer)) != 0;) {
-    if (size < 0 && errno != EINTR) error = errno;
-    if (size > 0) bytes.append(buffer, size);
-    if (bytes.size() > kBytesMax) error = EFBIG;
-  }
-  close(descriptor);
-  if (error != 0) return failure(error);
-  return bytes;
+  absl::StatusOr<std::string> bytes = ReadSmallFile(path);
+  if (bytes.ok()) return bytes;
+  return absl::InvalidArgumentError("cannot read the file: " + std::string(bytes.status().message()));
 }
 
 absl::StatusOr<Secret> ReadPasswordFile(const std::string& path) {

@@ -18,11 +18,11 @@
 #include "broker/tools/cli/kafka_topics.h"
 #include "broker/tools/cli/result_warning.h"
 #include "coordinator/base/absl_view.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/base/text_file.h"
 #include "coordinator/base/units.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
-#include "coordinator/runtime/process/small_file.h"
 
 namespace synod::cli {
 namespace {
@@ -57,7 +57,7 @@ absl::StatusOr<GroupPositions> PositionsOfGroup(BrokerConnections& brokers, cons
 
 // Lines of TOPIC,PARTITION,OFFSET, as `kafka-consumer-groups.sh --export` writes them for one group.
 absl::StatusOr<Offsets> ReadOffsetsFile(const std::string& path) {
-  SYNOD_ASSIGN_OR_RETURN(const std::string bytes, process::ReadSmallFile(path));
+  SYNOD_ASSIGN_OR_RETURN(const std::string bytes, ReadSmallFile(path));
   SYNOD_ASSIGN_OR_RETURN(const std::string_view text, SkipByteOrderMark(bytes));
   Offsets offsets;
   int number = 0;

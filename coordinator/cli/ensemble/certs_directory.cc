@@ -6,14 +6,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <fstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/cli/ensemble/certs_settings.h"
-#include "coordinator/cli/input.h"
-#include "coordinator/runtime/process/small_file.h"
 #include "coordinator/server/backup/private_file.h"
 
 namespace synod::cli {
@@ -26,20 +24,17 @@ absl::Status AboutFile(const std::string& path, const absl::Status& status) {
 }
 
 absl::StatusOr<std::string> ReadCertsFile(const std::string& path) {
-  absl::StatusOr<std::string> text = process::ReadSmallFile(path);
+  absl::StatusOr<std::string> text = ReadSmallFile(path);
   return text.ok() ? text : AboutFile(path, text.status());
 }
 
 absl::StatusOr<Secret> ReadStorePassword(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  if (!in.is_open()) return AboutFile(path, absl::ErrnoToStatus(errno, "cannot open the file"));
-  InputLines lines(in);
-  std::string line;
-  if (!lines.Next(&line) && !lines.status().ok()) return AboutFile(path, lines.status());
+  absl::StatusOr<std::string> line = ReadFirstLine(path);
+  if (!line.ok()) return AboutFile(path, line.status());
   // Java cannot open a PKCS12 store whose password is not ASCII.
-  if (line.size() < 6 || !std::all_of(line.begin(), line.end(), [](char c) { return c > ' ' && c <= '~'; }))
+  if (line->size() < 6 || !std::ranges::all_of(*line, [](char c) { return c > ' ' && c <= '~'; }))
     return absl::FailedPreconditionError(path + ": the password must be 6 or more ASCII characters, without spaces");
-  return Secret(std::move(line));
+  return Secret(*std::move(line));
 }
 
 }  // namespace

@@ -16,8 +16,8 @@
 #include "coordinator/base/bytes.h"
 #include "coordinator/base/crc32c.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/cli/stores/object_store.h"
-#include "coordinator/runtime/process/small_file.h"
 
 namespace synod::stores {
 namespace {
@@ -94,7 +94,7 @@ absl::StatusOr<std::vector<ObjectKey>> ReadKeyFile(const std::string& path) {
     return absl::InvalidArgumentError(absl::StrCat("--key-file ", path, ": ", why...));
   };
   if (sodium_init() < 0) return absl::InternalError("libsodium cannot be initialized");
-  const absl::StatusOr<std::string> read = process::ReadSmallFile(path, kKeyFileBytesMax);
+  const absl::StatusOr<std::string> read = ReadSmallFile(path, kKeyFileBytesMax);
   if (!read.ok()) return wrong("cannot read it: ", read.status().message());
   std::string text = *read;
   if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF")) return wrong("it is UTF-16; save it as UTF-8");

@@ -4,13 +4,13 @@
 #include <vector>
 
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/runtime/process/properties.h"
-#include "coordinator/runtime/process/small_file.h"
 
 namespace synod::kafka {
 
 absl::StatusOr<ClientProperties> ClientProperties::Read(const std::string& path) {
-  const absl::StatusOr<std::string> text = process::ReadSmallFile(path);
+  const absl::StatusOr<std::string> text = ReadSmallFile(path);
   if (!text.ok()) return absl::NotFoundError("cannot open the file: " + std::string(text.status().message()));
   SYNOD_ASSIGN_OR_RETURN(std::vector<process::Property> lines, process::ParseProperties(*text));
   ClientProperties properties;

@@ -8,8 +8,8 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/base/text_file.h"
-#include "coordinator/runtime/process/small_file.h"
 
 namespace synod::auth {
 namespace {
@@ -197,7 +197,7 @@ absl::StatusOr<JaasSections> ReadJaasFile(const std::string& path, const JaasPro
   std::string_view name = path;
   if (name.starts_with('=')) name.remove_prefix(1);
   if (name.starts_with("file:")) name.remove_prefix(5);
-  const absl::StatusOr<std::string> text = process::ReadSmallFile(std::string(name));
+  const absl::StatusOr<std::string> text = ReadSmallFile(std::string(name));
   if (!text.ok())
     return absl::InvalidArgumentError(absl::StrCat("cannot read the JAAS file ", path, ": ", text.status().message()));
   JaasProperties all = properties;

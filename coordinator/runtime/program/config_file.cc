@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "coordinator/base/status_macros.h"
-#include "coordinator/runtime/process/small_file.h"
+#include "coordinator/base/system_file.h"
 
 namespace synod::runtime {
 namespace {
@@ -52,7 +52,7 @@ void HideStrayLines(std::vector<Property>* properties) {
 }  // namespace
 
 absl::StatusOr<std::string> ReadConfigFile(const std::string& path) {
-  absl::StatusOr<std::string> text = process::ReadSmallFile(path);
+  absl::StatusOr<std::string> text = ReadSmallFile(path);
   return text.ok() ? text : absl::NotFoundError(absl::StrCat(path, ": cannot be read: ", text.status().message()));
 }
 

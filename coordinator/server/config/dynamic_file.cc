@@ -1,15 +1,6 @@
 #include "coordinator/server/config/dynamic_file.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
-#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -42,18 +33,6 @@ void CopyClientPart(const roster::ServerLine& from, roster::ServerLine* to) {
 }
 
 // 0 or errno. Closes the descriptor.
-int WriteAndClose(int fd, const std::string& text, mode_t mode) {
-  int error = 0;
-  for (size_t done = 0; done < text.size() && error == 0;) {
-    const ssize_t written = write(fd, text.data() + done, text.size() - done);
-    if (written < 0 && errno != EINTR) error = errno;
-    if (written > 0) done += static_cast<size_t>(written);
-  }
-  if (error == 0 && (fchmod(fd, mode) != 0 || fsync(fd) != 0)) error = errno;
-  close(fd);
-  return error;
-}
-
 }  // namespace
 
 DynamicFile::DynamicFile(const ServerConfig& config)
@@ -101,29 +80,6 @@ std::string DynamicFile::Text() const {
     absl::StrAppend(&text, row, "\n");
   }
   return text;
-}
-
-absl::Status ReplaceFile(const std::string& path, const std::string& text) {
-  const auto failure = [](int error) { return absl::UnavailableError(std::generic_category().message(error)); };
-  std::error_code resolved;
-  const std::filesystem::path target = std::filesystem::canonical(path, resolved);
-  if (resolved) return failure(resolved.value());
-  struct stat old {};
-  if (stat(target.c_str(), &old) != 0) return failure(errno);
-  std::string temporary = target.string() + ".tmp-XXXXXX";
-  const int fd = mkostemp(temporary.data(), O_CLOEXEC);
-  if (fd < 0) return failure(errno);
-  int error = WriteAndClose(fd, text, old.st_mode & 0777);
-  if (error == 0 && rename(temporary.c_str(), target.c_str()) != 0) error = errno;
-  if (error != 0) {
-    unlink(temporary.c_str());
-    return failure(error);
-  }
-  const int directory = open(target.parent_path().c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0) return failure(errno);
-  error = fsync(directory) == 0 ? 0 : errno;
-  close(directory);
-  return error == 0 ? absl::OkStatus() : failure(error);
 }
 
 }  // namespace synod::server

@@ -27,7 +27,4 @@ class DynamicFile {
   roster::Roster previous_;
 };
 
-// Replaces the file atomically and durably. Follows symbolic links and keeps the permissions. Blocks.
-absl::Status ReplaceFile(const std::string& path, const std::string& text);
-
 }  // namespace synod::server
