@@ -129,6 +129,7 @@ absl::Status SendAtTimeZero(KafkaClient& client, BrokerConnections& brokers, con
   if (rd_kafka_flush(client.handle(), -1) != RD_KAFKA_RESP_ERR_NO_ERROR || outcomes->production().failed() > 0)
     return absl::FailedPreconditionError("earlier records were refused");
   SYNOD_ASSIGN_OR_RETURN(const kafka::Topic topic, brokers.Topic(o.topic));
+  SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector{o.topic}));
   const auto count = static_cast<int32_t>(topic.partitions.size());
   int32_t partition = o.keep_partition ? *record.partition : o.partition;
   if (partition == RD_KAFKA_PARTITION_UA) {

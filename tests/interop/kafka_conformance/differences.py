@@ -74,6 +74,8 @@ DIFFERENCES = [
                [r"DescribeShareGroupOffsets, (all|named): .*/start_offset: 0, 2"]),
     Difference("Further fields in DescribeShareGroupOffsets", "none", "tagged: the end offset, and records on loan, given up and deleted",
                [r"DescribeShareGroupOffsets, .*/(end_offset|on_loan): absent, \d+"]),
+    Difference("The headers of a dead letter", "six", "the same, and `synod.topic.id`",
+               [r"ShareAcknowledge, letter \d: /headers: \[(.*)\], \[\1, 'synod.topic.id=[\w-]+'\]"]),
     Difference("`share.assignment.interval.ms` and `share.assignor.offload.enable` of a group", "accepted",
                "`INVALID_CONFIG`", [r"IncrementalAlterConfigs, share.assign.*/error_code: 0, 40"]),
 ]
