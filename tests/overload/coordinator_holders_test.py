@@ -311,6 +311,16 @@ def test_a_full_tree_still_has_room_for_locks_and_quotas(site, held):
         site.synod("quota", "set", "/table", "--count", "10", admin=True)
 
 
+def test_a_latch_that_a_full_tree_has_refused_is_reconnected_when_there_is_room(site, held):
+    server = start(site, {"memoryLimitMb": 16, "maxSessionTimeout": 120_000})
+    filler, latch = held.enter_context(greedy(server)), held.enter_context(ZooKeeper(server.port, seconds=30, timeout=120_000))
+    assert filler.create("/table") == "Ok"
+    assert any(filler.create("/table/", bytes(100_000), flags=wire.SEQUENTIAL) != "Ok" for _ in range(5000))
+    assert any(latch.create("/_c_1-latch-", bytes(100_000), flags=wire.EPHEMERAL_SEQUENTIAL) != "Ok" for _ in range(50))
+    site.synod("deleteall", "/table")
+    assert latch.is_closed()
+
+
 def test_a_fleet_reconnects_behind_its_tenants_limits(site, held):
     server = start(site)
     login = wire.frame(wire.integer(wire.AUTH_XID) + wire.integer(wire.AUTH) + wire.integer(0) + wire.string("digest")

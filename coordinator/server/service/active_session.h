@@ -149,6 +149,11 @@ struct FlowShare {
   bool paused = false;  // the listener was told to stop reading
 };
 
+inline bool IsCreateOfLatch(const auto& operation) {
+  const auto* create = std::get_if<statemachine::CreateOp>(&operation);
+  return create != nullptr && create->path.ends_with("-latch-");
+}
+
 // Whether requests of the session wait for their tenant's rate (L17). Changed by RateGate.
 struct SessionDelay {
   uint64_t waiter = 0;      // its number in the gate; 0: none waits
@@ -160,8 +165,9 @@ struct SessionDelay {
     absl::Duration at;
     bool of_ephemeral = false;  // otherwise memory or disk space was short
   };
-  std::optional<Refusal> refusal;               // until its next create of that kind
-  std::optional<absl::Duration> latch_refused;  // when the znode of a Curator LeaderLatch was refused
+  std::optional<Refusal> refusal;  // until its next create of that kind
+  bool latch_pending = false;      // a Curator LeaderLatch has asked for its znode, and does not have it yet
+  std::optional<absl::Duration> latch_refused;  // when that znode or one of its parents was refused
 };
 
 // What the read at the front of the queue waits for (L12). Changed only by ReadTurns. While the state is not kNone, no

@@ -1,20 +1,21 @@
 #include "coordinator/server/service/apply_dispatcher.h"
 
 #include <utility>
-#include <variant>
 
 #include "coordinator/base/log.h"
 
 namespace synod::service {
 namespace {
 
-// For RateGate, which paces the client's retries.
-void NoteRefusal(const statemachine::Command& command, tree::Error error, const Clock& clock, SessionDelay* delay) {
+// For RateGate, which paces the client's retries. A command that was refused for a shortage no longer says what it was.
+void NoteOutcome(const statemachine::Command& command, tree::Error error, const Clock& clock, SessionDelay* delay) {
+  if (error == tree::Error::kOk && delay->latch_pending && IsCreateOfLatch(command.operation))
+    delay->latch_pending = false;
   const bool of_ephemeral = error == tree::Error::kLimitExceeded;
   if (!of_ephemeral && error != tree::Error::kRefusedMemory && error != tree::Error::kRefusedDisk) return;
   delay->refusal = {clock.Monotonic(), of_ephemeral};
-  const auto* create = std::get_if<statemachine::CreateOp>(&command.operation);
-  if (of_ephemeral && create != nullptr && create->path.ends_with("-latch-")) delay->latch_refused = delay->refusal->at;
+  if (of_ephemeral ? IsCreateOfLatch(command.operation) : error == tree::Error::kRefusedMemory && delay->latch_pending)
+    delay->latch_refused = delay->refusal->at;
 }
 
 }  // namespace
@@ -39,8 +40,8 @@ void ApplyDispatcher::DeliverOutcome(const statemachine::Command& command, const
     if (connection == nullptr) return;
     const ReplicatedSession& session = connection->session().replicated();
     if (session.generation != command.generation) return;
-    if (outcome.error != tree::Error::kOk && !outcome.repeated && !connection->options().numbers_own_writes)
-      NoteRefusal(command, outcome.error, deps_.clock, &connection->session().delay);
+    if (!outcome.repeated && !connection->options().numbers_own_writes)
+      NoteOutcome(command, outcome.error, deps_.clock, &connection->session().delay);
     if (outcome.error == tree::Error::kLimitExceeded && !outcome.repeated) {
       if (const Tenant* tenant = connection->tenancy().OnEphemeralRefused())
         SLOG_WARN_LIMITED("refused a write: {}", LimitReached(*tenant, access::Resource::kEphemerals));

@@ -33,9 +33,7 @@ bool Admission::Admit(const State& state, std::string_view command, interfaces::
     if (shortage == interfaces::Shortage::kDisk) return false;
     const int64_t room = bound.bytes > 0 ? RoomAfter(state, bound) : 0;
     if (room < 0) return false;
-    const bool is_lock = bound.bytes > 0 && bound.claim >= ReserveClaim::kLocks && !bound.ephemeral_owners.empty();
-    if (is_lock &&
-        !TakeLock(state, decoded->session, bound.bytes, bound.claim == ReserveClaim::kLocks ? room : INT64_MAX))
+    if (bound.bytes > 0 && bound.claim >= ReserveClaim::kLocks && !TakeLock(state, decoded->session, bound, room))
       return false;
   }
   pending_.Add(bound);
@@ -55,16 +53,20 @@ int64_t Admission::RoomAfter(const State& state, const GrowthBound& bound) const
 
 // An address leaves a quarter of what it holds to the others (L14). Its locks are counted anew each time, because they
 // also go with deletions and with their sessions.
-bool Admission::TakeLock(const State& state, SessionId session, int64_t bytes, int64_t room) {
+bool Admission::TakeLock(const State& state, SessionId session, const GrowthBound& bound, int64_t room) {
   LockHolder& holder = lock_holders_[AddressOf(state, session)];
   const auto locks_of = [&](SessionId id) { return state.tree->EphemeralCount(id) + pending_.EphemeralsOf(id); };
   std::erase_if(holder.sessions, [&](SessionId id) { return locks_of(id) == 0; });
   if (holder.sessions.empty()) holder.largest_lock_bytes = 0;
-  int64_t held = 0;
+  int64_t held = holder.container_bytes;
   for (const SessionId id : holder.sessions) held += static_cast<int64_t>(locks_of(id)) * holder.largest_lock_bytes;
-  if (room < held / 4) return false;
-  holder.sessions.insert(session);
-  holder.largest_lock_bytes = std::max(holder.largest_lock_bytes, bytes);
+  if (bound.claim == ReserveClaim::kLocks && room < held / 4) return false;
+  if (bound.ephemeral_owners.empty()) {
+    holder.container_bytes += bound.bytes;
+  } else {
+    holder.sessions.insert(session);
+    holder.largest_lock_bytes = std::max(holder.largest_lock_bytes, bound.bytes);
+  }
   return true;
 }
 

@@ -47,12 +47,13 @@ class Admission {
   struct LockHolder {
     std::set<SessionId> sessions;
     int64_t largest_lock_bytes = 0;
+    int64_t container_bytes = 0;  // of all that they have created in this shortage
   };
 
   // What remains of the reserve for the command's claim if it succeeds. It does not fit if that is negative.
   int64_t RoomAfter(const State& state, const GrowthBound& bound) const;
   // Notes the lock, unless the session's address holds so much that `room` must stay free for others.
-  bool TakeLock(const State& state, SessionId session, int64_t bytes, int64_t room);
+  bool TakeLock(const State& state, SessionId session, const GrowthBound& bound, int64_t room);
 
   std::multimap<std::string, GrowthBound, std::less<>> admitted_;  // by the command's bytes
   PendingEffects pending_;

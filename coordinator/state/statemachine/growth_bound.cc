@@ -192,11 +192,11 @@ class GrowthWalk {
   ReserveClaim ClaimOfNew(const CreateOp& op, int64_t bytes) {
     const ReserveClaim of_path = IsSequential(op.mode) ? ReserveClaim::kNone : ClaimOfPath(op.path, bytes);
     if (bytes > kReserveEphemeralBytes) return of_path;
-    if (op.mode == CreateMode::kContainer && DataLength(op.data) == 0)
-      return std::min(of_path, ReserveClaim::kLockExtras);
-    if (!IsEphemeral(op.mode)) return of_path;
     const size_t held = state_.tree->EphemeralCount(command_.session) + pending_.EphemeralsOf(command_.session) +
                         bound_->ephemeral_owners.size();
+    if (op.mode == CreateMode::kContainer && DataLength(op.data) == 0)
+      return std::min(of_path, held < kReserveEphemeralsOfSession ? ReserveClaim::kLocks : ReserveClaim::kLockExtras);
+    if (!IsEphemeral(op.mode)) return of_path;
     if (held < kReserveLocksOfSession) bound_->ephemeral_owners.push_back(command_.session);
     if (held < kReserveEphemeralsOfSession)
       return native() && !IsSequential(op.mode) ? ReserveClaim::kEphemerals : ReserveClaim::kLocks;

@@ -25,8 +25,8 @@ enum class ReserveClaim : uint8_t {
   kRecovery,    // it also writes the znodes that brokers need to recover partitions
   // Those above are for brokers, so only gRPC sessions have them.
   kQuotas,      // it writes small znodes that define quotas
-  kLocks,       // it creates small ephemeral znodes of any kind, in a session that has few
-  kLockExtras,  // the same in a session that has some dozens, or it creates the containers for them
+  kLocks,       // it creates small ephemeral znodes of any kind or their containers, in a session that has few
+  kLockExtras,  // the same in a session that has some dozens
   kNone,
 };
 

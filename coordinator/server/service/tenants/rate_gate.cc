@@ -65,6 +65,10 @@ void RateGate::Submit(ConnectionId id, absl::Span<Request> requests, Sequence co
   ClientConnection* connection = deps_.connections.Find(id);
   if (connection == nullptr || connection->if_session() == nullptr || requests.empty())
     return deps_.pipeline.Submit(id, requests, confirmed_below);
+  if (deps_.config.memory_limit_bytes != 0) {
+    for (const Request& request : requests)
+      connection->session().delay.latch_pending |= IsCreateOfLatch(request.operation);
+  }
   if (const uint64_t number = connection->session().delay.waiter; number != 0) {
     Hold(*connection, waiters_.at(number), requests);
     return deps_.pipeline.Submit(id, {}, confirmed_below);
@@ -130,8 +134,8 @@ std::optional<RateReservation> RateGate::Charge(ClientConnection& connection, co
   return reservation;
 }
 
-// A ZooKeeper client opens its session before it says who it is, so the session waits for its tenant's rate here. The
-// delay ends before the first heartbeat would be due.
+// A ZooKeeper client opens its session before it says who it is, so the session waits for its tenant's rate here. A
+// client waits for its login only for its timeout divided by the number of its hosts.
 std::optional<RateReservation> RateGate::DelayOfLogin(ClientConnection& connection, const Authenticate& login,
                                                       absl::Duration now) {
   const ReplicatedSession* session = connection.session().if_replicated();
@@ -152,7 +156,7 @@ std::optional<RateReservation> RateGate::DelayOfLogin(ClientConnection& connecti
   }
   if (delay == absl::ZeroDuration()) return std::nullopt;
   RateReservation reservation;
-  reservation.ready_at = now + std::min(delay, connection.session().timeout / 8);
+  reservation.ready_at = now + std::min(delay, connection.session().timeout / 16);
   return reservation;
 }
 
@@ -314,8 +318,10 @@ void RateGate::SetLimits(std::shared_ptr<const access::TenantLimits> limits) {
 }
 
 void RateGate::ReconnectRefusedLatches(absl::Duration now) {
-  if (!ever_limited_ || now - latches_checked_at_ < kLatchCheckInterval) return;
+  const uint64_t memory_limit = deps_.config.memory_limit_bytes;
+  if ((!ever_limited_ && memory_limit == 0) || now - latches_checked_at_ < kLatchCheckInterval) return;
   latches_checked_at_ = now;
+  if (memory_limit != 0 && deps_.host.state_machine->memory_bytes() > memory_limit) return;
   const auto is_full = [this](const Tenancy::Share& share) {
     return share.resource == access::Resource::kEphemerals &&
            deps_.host.state_machine->EphemeralsOfTenant(share.tenant->name) >= *share.account().limit;

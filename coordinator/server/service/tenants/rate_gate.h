@@ -46,7 +46,7 @@ class RateGate {
   // Gives the TenantTable new limits, under which everything that waits is charged again.
   void SetLimits(std::shared_ptr<const access::TenantLimits> limits);
   // Call periodically. Curator's LeaderLatch gives up after a refusal, and tries again only when it has reconnected.
-  // So this disconnects such a client once its tenant has room.
+  // So this disconnects such a client once its tenant and the tree have room.
   void ReconnectRefusedLatches(absl::Duration now);
   // Call after the connections are closed and the LeaderChannel has stopped, so that UnaryCalls fails the delayed
   // calls.

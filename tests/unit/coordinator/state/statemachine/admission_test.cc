@@ -246,6 +246,9 @@ TEST_F(AdmissionTest, TheSessionsOfOneAddressLeaveLocksToOthers) {  // L11, L14
   }
   for (int i = 0; i < 200; ++i) ASSERT_TRUE(take_lock(new_session("10.0.0.2"), 20)) << i;
   EXPECT_FALSE(take_lock(greedy.back(), 0));
+  const CreateOp parent{"/d/parent", "", CreateMode::kContainer};
+  EXPECT_FALSE(Queue(parent, greedy.back()));
+  EXPECT_TRUE(Queue(parent, new_session("10.0.0.3")));
   for (const SessionId session : greedy) Queue(CloseSessionOp{}, session);
   ApplyQueue();
   EXPECT_TRUE(take_lock(new_session("10.0.0.9"), 1800));
