@@ -8,6 +8,8 @@ namespace synod::broker::share {
 namespace {
 
 constexpr absl::Duration kIdleLookInterval = absl::Seconds(10);
+// A leader does not learn that a group was reset, or has begun to read the topic.
+constexpr uint64_t kLooksPerFullLook = 6;
 constexpr absl::Duration kIdleVisitInterval = absl::Milliseconds(100);
 
 }  // namespace
@@ -35,7 +37,7 @@ std::vector<std::string> IdleGroups::ReadCommittedGroups() const {
 
 void IdleGroups::BeginVisits() {
   std::map<PartitionId, int64_t> earlier = std::exchange(looked_until_, {});
-  if (std::exchange(groups_, ReadCommittedGroups()) != groups_) earlier.clear();
+  if (std::exchange(groups_, ReadCommittedGroups()) != groups_ || ++looks_ % kLooksPerFullLook == 0) earlier.clear();
   if (groups_.empty()) return;
   world_.parts.replicas->ForEach([&](const replication::Partition* partition) {
     if (partition->CheckLeader(-1) != ErrorCode::kNone || !partition->log()->has_held_transactions()) return;

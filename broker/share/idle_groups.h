@@ -30,6 +30,7 @@ class IdleGroups {
   std::vector<std::string> groups_;              // at the last look
   std::map<PartitionId, int64_t> looked_until_;  // the last stable offset of each led partition then
   std::vector<std::shared_ptr<SharePartition>> visits_;
+  uint64_t looks_ = 0;
   Deadlines::Id timer_;
 };
 

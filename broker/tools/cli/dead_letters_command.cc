@@ -179,9 +179,9 @@ class DeadLetters {
         (!has_copy || (found->second.key == letter.record.key && found->second.value == letter.record.value))) {
       if (found->second.aborted) return Skip(letter, "its transaction was aborted");
       const std::string topic_id = letter.record.Header(broker::kLetterTopicIdHeader);
-      if (!has_copy && !topic_id.empty() && topic_id != cached_topic_id_.ToString())
-        return Skip(letter, "its topic was created again or restored, and the letter has no copy");
-      if (!has_copy && topic_id.empty() && found->second.time_ms > letter.record.time_ms + kLetterClockSlackMs)
+      // An undelete or a restore changes the id too.
+      const int64_t latest_ms = letter.record.time_ms + (topic_id.empty() ? kLetterClockSlackMs : 0);
+      if (!has_copy && topic_id != cached_topic_id_.ToString() && found->second.time_ms > latest_ms)
         return Skip(letter, "the record there is younger than its letter, so the topic was probably created again");
       return std::optional(found->second);
     }

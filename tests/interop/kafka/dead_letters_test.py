@@ -170,11 +170,16 @@ def test_a_record_is_sent_back_whatever_its_time_but_not_that_of_a_later_topic(c
     assert cluster.synod("consume", "reused", "--until-end").stdout == "x\nx\n"
     reject_until(2)
     cluster.synod("topic", "delete", "--force", "reused")
+    cluster.synod("topic", "undelete", "reused")
+    cluster.synod("group", "reset-offsets", "reused", "--share", "--topic", "reused", "--to-latest", "--execute")
+    cluster.synod("group", "dead-letters", "reused", "--resend")
+    reject_until(3)
+    cluster.synod("topic", "delete", "--force", "reused")
     cluster.synod("topic", "create", "reused")
-    cluster.synod("produce", "reused", stdin="a\nb\n")
+    cluster.synod("produce", "reused", stdin="a\nb\nc\n")
     cluster.synod("group", "reset-offsets", "reused", "--share", "--topic", "reused", "--to-latest", "--execute")
     assert "created again" in cluster.synod("group", "dead-letters", "reused", "--resend", code=1).stderr
-    assert cluster.synod("consume", "reused", "--until-end").stdout == "a\nb\n"
+    assert cluster.synod("consume", "reused", "--until-end").stdout == "a\nb\nc\n"
 
 
 def test_letters_fit_the_segments_of_their_topic(cluster):

@@ -240,6 +240,9 @@ TEST(ShareGroups, Q5AGroupWithoutWorkersPassesAbortedRecordsAndNoOthers) {
   };
   transact(false);
   EXPECT_EQ(c.Position(), "start 2, lag 0, on loan 0, given up 0, deleted 0");
+  EXPECT_EQ(c.Reset(0), "NONE");
+  c.Run(absl::Seconds(62));
+  EXPECT_EQ(c.Position(), "start 2, lag 0, on loan 0, given up 0, deleted 0");
   transact(true);
   transact(false);
   EXPECT_THAT(c.Position(), testing::StartsWith("start 2, "));
