@@ -1,5 +1,6 @@
 #include "coordinator/cli/environment.h"
 
+#include <filesystem>
 #include <istream>
 #include <ostream>
 
@@ -80,7 +81,7 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
     }
     out->push_back(*std::move(credential));
   }
-  for (const std::string& path : settings.auth_files) {
+  for (const std::string& path : std::vector(settings.auth_files)) {
     auto credential = ReadCredentialFile(path);
     if (!credential.ok()) {
       // USER:PASSWORD in place of the file's name (A18).
@@ -92,6 +93,10 @@ bool Environment::FillCredentials(std::vector<client::Credential>* out) {
     if (absl::StripAsciiWhitespace(*credential).size() != credential->size())
       Notice("--auth-file: the white space at the start or end of the line is part of the credential");
     out->push_back({"digest", *std::move(credential)});
+    // A pipe can be read only once.
+    if (std::error_code ignored; std::filesystem::is_regular_file(path, ignored)) continue;
+    settings.auth.push_back("digest:" + out->back().credential);
+    std::erase(settings.auth_files, path);
   }
   return true;
 }

@@ -243,6 +243,11 @@ def test_a_copy_keeps_a_timestamp_of_0_and_a_zero_byte_in_the_name_of_a_header(p
     read = [json.loads(line) for line in production.synod("--json", "consume", "odd", "--until-end").stdout.splitlines()]
     assert [{name: each[name] for name in records[0]} for each in read] == records
     assert len({each["partition"] for each in read}) == 1
+    assert "created the topic" in production.synod("produce", "new", "--from-json", stdin=json.dumps(records[1]) + "\n").stderr
+
+
+def test_the_credentials_may_come_through_a_pipe(production):
+    production.synod("--auth-file", "/dev/stdin", "loss", "list", stdin="user:password\n")
 
 
 def test_several_topics(production):

@@ -123,14 +123,31 @@ absl::Status Send(KafkaClient& client, const ProduceOptions& o, NewRecord record
   }
 }
 
+// The producer's request for metadata creates the topic, if the brokers allow that.
+absl::StatusOr<int32_t> CountPartitionsOrCreate(KafkaClient& client, BrokerConnections& brokers,
+                                                const std::string& name) {
+  const Owned<rd_kafka_topic_t, rd_kafka_topic_destroy> handle(
+      rd_kafka_topic_new(client.handle(), name.c_str(), nullptr));
+  SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector{name}));
+  return brokers.Retry([&]() -> absl::StatusOr<int32_t> {
+    if (brokers.LeaderOf({name, 0}) >= 0)
+      return static_cast<int32_t>(brokers.metadata().topics.at(name).partitions.size());
+    const rd_kafka_metadata_t* metadata = nullptr;
+    SYNOD_RETURN_IF_ERROR(
+        KafkaStatus(rd_kafka_metadata(client.handle(), 0, handle.get(), &metadata, brokers.timeout_ms()), name));
+    const rd_kafka_resp_err_t error = metadata->topic_cnt == 1 ? metadata->topics[0].err : RD_KAFKA_RESP_ERR_UNKNOWN;
+    rd_kafka_metadata_destroy(metadata);
+    if (error != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE) SYNOD_RETURN_IF_ERROR(KafkaStatus(error, name));
+    return absl::AbortedError(name + " has no leader");
+  });
+}
+
 // librdkafka would give such a record the current time, so it is sent without it, after all earlier ones.
 absl::Status SendAtTimeZero(KafkaClient& client, BrokerConnections& brokers, const ProduceOptions& o, NewRecord record,
                             Outcomes* outcomes) {
   if (rd_kafka_flush(client.handle(), -1) != RD_KAFKA_RESP_ERR_NO_ERROR || outcomes->production().failed() > 0)
     return absl::FailedPreconditionError("earlier records were refused");
-  SYNOD_ASSIGN_OR_RETURN(const kafka::Topic topic, brokers.Topic(o.topic));
-  SYNOD_RETURN_IF_ERROR(brokers.Refresh(std::vector{o.topic}));
-  const auto count = static_cast<int32_t>(topic.partitions.size());
+  SYNOD_ASSIGN_OR_RETURN(const int32_t count, CountPartitionsOrCreate(client, brokers, o.topic));
   int32_t partition = o.keep_partition ? *record.partition : o.partition;
   if (partition == RD_KAFKA_PARTITION_UA) {
     partition = record.key.has_value() ? rd_kafka_msg_partitioner_murmur2(nullptr, record.key->data(),
@@ -278,7 +295,7 @@ int Produce(Environment& env, ProduceOptions o) {
   }
   const Production& production = outcomes.production();
   // Records that were refused, such as for a partition that does not exist, create the topic too.
-  if (missing && outcomes.Code() == kExitRefused && asking.brokers->Topic(o.topic).ok())
+  if (missing && (outcomes.Code() == kExitRefused || production.written() > 0) && asking.brokers->Topic(o.topic).ok())
     outcomes.TellTopicCreated(env, o.topic);
   if (env.settings.json) {
     env.io.out << production.Json(o.topic) << std::endl;
