@@ -135,6 +135,7 @@ class ZookeeperLink final : public ClientLink {
   Zxid seen_;  // by the client, when it connected
   int32_t next_xid_ = 1;
   std::deque<Sent> sent_;
+  bool refused_ = false;  // a write of this connection, for want of room
 };
 
 // ---- there ----
@@ -366,9 +367,10 @@ void ZookeeperLink::OnGranted(JuteReader in) {
 }
 
 void ZookeeperLink::OnReplyFrame(int32_t xid, Zxid zxid, int32_t error, JuteReader in) {
-  // L17: once a rate has delayed requests, a pong may overtake them, or be a heartbeat that answers no ping.
+  // L17: once a rate or a refusal has delayed requests, a pong may overtake them, or be a heartbeat that answers no
+  // ping.
   if (xid == frontdoor::zookeeper::kPingXid &&
-      server_.service->tenants().total_hits() != access::PerResource<uint64_t>{}) {
+      (refused_ || server_.service->tenants().total_hits() != access::PerResource<uint64_t>{})) {
     const auto ping = std::find_if(sent_.begin(), sent_.end(), [xid](const Sent& sent) { return sent.xid == xid; });
     if (ping != sent_.end()) sent_.erase(ping);
     return ToClient([](LinkListener& client) { client.OnPong(0); });
@@ -415,6 +417,7 @@ void ZookeeperLink::OnReplyFrame(int32_t xid, Zxid zxid, int32_t error, JuteRead
     }
   }
   SYNOD_CHECK(in.ok() && in.rest().empty()) << "the reply to " << static_cast<int>(sent.op) << " has another form";
+  refused_ |= reply.error == service::ToErrorCode(tree::Error::kRefusedDisk);
   ToClient([reply = std::move(reply)](LinkListener& client) mutable { client.OnReply(std::move(reply)); });
 }
 
