@@ -31,6 +31,7 @@ absl::Status WaitUntilClear(Environment& env, const Wait& wait, const WaitObstac
     if (wait.limit_is_for_each_obstacle && answer.ok() && why != earlier) deadline = now + wait.limit;
     if (now >= deadline) return wait.overdue(why);
     if (now >= tell_at) {
+      if (wait.bar != nullptr) wait.bar->Wipe();
       wait.tell != nullptr ? wait.tell(why) : env.Notice("waiting: " + why);
       tell_at = now + wait.told_every;
     }

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "coordinator/cli/environment.h"
+#include "coordinator/cli/progress.h"
 
 namespace synod::cli {
 
@@ -23,6 +24,7 @@ struct Wait {
   absl::Duration first_told = absl::Seconds(3), told_every = absl::Seconds(15);
   absl::Duration longest_pause = absl::Seconds(1);
   bool limit_is_for_each_obstacle = false;  // otherwise for the whole wait
+  Progress* bar = nullptr;                  // is wiped before the obstacle is shown
 };
 
 // Asks `obstacle` at once, and then at growing intervals. Cancelled: the command was interrupted.

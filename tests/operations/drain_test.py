@@ -331,9 +331,39 @@ def a_plan_warns_of_a_target_with_an_offline_directory(site):
         check("broker 2 has an offline log directory" in site.synod(*command, "--dry-run").stderr, f"{command} warns")
 
 
+def long_waits_show_progress_and_end_when_their_topic_is_deleted(site):
+    site.start_ensemble(1)
+    directories = [os.path.join(site.path, name) for name in ("a", "b")]
+    site.start_brokers([1], {"log.dirs": ",".join(directories), "synod.scrub.max.bytes.per.second": 1024})
+    eventually(lambda: "log.dirs" in site.synod("get", "/synod/features", code=None).stdout, "the feature is enabled", DEADLINE_SECONDS)
+    site.synod("topic", "create", "t", "-p", 1)
+    site.synod("produce", "t", stdin=("x" * 400_000 + "\n") * 30)
+    used, = (path for path in directories if os.path.isdir(f"{path}/t-0"))
+    site.start_brokers([2])
+    with contextlib.ExitStack() as stack:
+        def start(*words):
+            arguments = [os.path.join(BIN, "synod"), "--servers", site.connect_string(), *map(str, words)]
+            command = stack.enter_context(subprocess.Popen(arguments, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True))
+            stack.callback(command.kill)
+            return command
+
+        verify, empty = start("topic", "verify", "t"), start("broker", "disks", 1, "--empty", used, *CRAWL)
+        alter = start("topic", "alter", "t", "--replication-factor", 2, *CRAWL)
+        for command, words in (verify, "MB are still to be read"), (empty, f"replicas left in {used}: 1"):
+            check(words in (line := command.stderr.readline()), line)
+        check("Partitions to reassign: 1" in (line := alter.stdout.readline()), line)
+        empty.send_signal(signal.SIGINT)
+        equal(empty.wait(DEADLINE_SECONDS), 130)
+        site.synod("topic", "delete", "t")
+        for command, words in (verify, "topic t does not exist"), (alter, "topic t was deleted"):
+            equal(command.wait(DEADLINE_SECONDS), 1)
+            check(words in (text := command.stderr.read()), text)
+
+
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
                             dead_broker_is_drained_within_its_rack, drain_waits_for_the_only_copy_but_not_for_a_stopped_replica_that_stays,
                             drain_does_not_release_a_broker_whose_records_a_backup_lacks,
                             maintenance_moves_leadership_and_says_whether_a_stop_is_safe,
-                            a_directory_is_emptied_and_bytes_are_rebalanced, a_plan_warns_of_a_target_with_an_offline_directory]))
+                            a_directory_is_emptied_and_bytes_are_rebalanced, a_plan_warns_of_a_target_with_an_offline_directory,
+                            long_waits_show_progress_and_end_when_their_topic_is_deleted]))

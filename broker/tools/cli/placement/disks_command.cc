@@ -20,7 +20,7 @@
 #include "coordinator/cli/json_output.h"
 #include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/progress.h"
-#include "coordinator/client/stream_loop.h"
+#include "coordinator/cli/waiting.h"
 
 namespace synod::cli {
 namespace {
@@ -98,7 +98,6 @@ struct Emptying {
 
 // Plans anew at every look, so it also moves new replicas and repeats abandoned moves. Returns the last plan.
 absl::StatusOr<EmptyingPlan> MoveUntilEmpty(Environment& env, kafka::KafkaConnection& connection, const Emptying& job) {
-  Interrupts interrupts;
   const auto look = [&]() -> absl::StatusOr<EmptyingPlan> {
     SYNOD_ASSIGN_OR_RETURN(const auto usage, kafka::DescribeLogDirs(connection));
     return PlanEmptying(usage, job.path, job.slow);
@@ -109,22 +108,27 @@ absl::StatusOr<EmptyingPlan> MoveUntilEmpty(Environment& env, kafka::KafkaConnec
   Progress bar(env.ProgressStream(), "moving replicas; MiB", static_cast<uint64_t>(total >> 20));
   size_t replicas = 0;
   int64_t least_bytes = total;
-  absl::Duration last_progress;
-  for (absl::Duration poll = absl::Milliseconds(50); plan.replicas > 0; poll = std::min(poll * 2, absl::Seconds(1))) {
-    if (std::exchange(replicas, plan.replicas) != plan.replicas || plan.bytes < least_bytes) {
-      least_bytes = plan.bytes;
-      last_progress = client::MonotonicNow();
-    } else if (client::MonotonicNow() - last_progress > job.stall_timeout) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "no progress for ", absl::FormatDuration(job.stall_timeout), "; replicas left in ", job.path, ": ", replicas,
-          ". The moves continue. --throttle must exceed what producers write; if it does, see the broker's log"));
-    }
-    if (!plan.moves.empty() && !interrupts.interrupted())
+  const auto move = [&]() -> absl::StatusOr<std::string> {
+    SYNOD_ASSIGN_OR_RETURN(plan, look());
+    if (plan.replicas == 0) return "";
+    // The text changes only with progress, which restarts the time limit.
+    if (std::exchange(replicas, plan.replicas) != plan.replicas || plan.bytes < least_bytes) least_bytes = plan.bytes;
+    if (!plan.moves.empty() && !env.interrupted())
       SYNOD_RETURN_IF_ERROR(kafka::AlterReplicaLogDirs(connection, plan.moves));
     bar.Set(static_cast<uint64_t>(std::max<int64_t>(total - plan.bytes, 0) >> 20));
-    if (!interrupts.WaitFor(poll)) return absl::CancelledError();
-    SYNOD_ASSIGN_OR_RETURN(plan, look());
-  }
+    return absl::StrCat("replicas left in ", job.path, ": ", replicas, ", with ",
+                        Grouped(static_cast<uint64_t>(least_bytes)), " bytes to copy");
+  };
+  const auto stalled = [&](const std::string& why) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "no progress for ", absl::FormatDuration(job.stall_timeout), "; ", why,
+        ". The moves continue. --throttle must exceed what producers write; if it does, see the broker's log"));
+  };
+  // The connection is not opened again, so every error ends the wait.
+  absl::StatusOr<std::string> left;
+  const Wait wait = {.limit = job.stall_timeout, .overdue = stalled, .limit_is_for_each_obstacle = true, .bar = &bar};
+  SYNOD_RETURN_IF_ERROR(WaitUntilClear(env, wait, [&](const Interrupts&) { return (left = move()).value_or(""); }));
+  SYNOD_RETURN_IF_ERROR(left.status());
   return plan;
 }
 

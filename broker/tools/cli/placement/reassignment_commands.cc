@@ -25,8 +25,6 @@
 namespace synod::cli {
 namespace {
 
-constexpr absl::Duration kShortestMovePoll = absl::Milliseconds(50);
-constexpr absl::Duration kLongestMovePoll = absl::Seconds(1);
 constexpr size_t kObstaclesShown = 5;
 constexpr char kHowToResume[] =
     "Moves that have started continue, with their throttles. Run the command again to resume, or with --cancel to take "
@@ -82,23 +80,25 @@ class MoveCommand {
     Print(MoveTotalsJson("plan", run_.Totals()), PlanText());
 
     absl::Duration last_progress = client::MonotonicNow();
-    absl::Duration poll = kShortestMovePoll;
-    for (;;) {
+    const auto step = [&](const Interrupts&) -> absl::StatusOr<std::string> {
       const size_t finished = run_.Totals().partitions_done;
-      status = run_.Step();
+      const absl::Status stepped = run_.Step();
       const bool progress = run_.TakeProgress();
       ShowProgress(progress);
-      if (run_.done()) return Conclude();
+      if (run_.done()) return "";
       if (progress) last_progress = client::MonotonicNow();
-      if (!status.ok() && !absl::IsAborted(status) && !absl::IsUnavailable(status))
-        return GiveUp(std::string(status.message()));
-      if (client::MonotonicNow() - last_progress > stall_timeout) return GiveUp(StallText(stall_timeout, status));
-      poll = run_.Totals().partitions_done > finished ? kShortestMovePoll : std::min(poll * 2, kLongestMovePoll);
-      if (!interrupts.interrupted()) (void)interrupts.WaitFor(poll);
-      if (!interrupts.interrupted()) continue;
-      bar_.Wipe();
-      return env_.Interrupted(absl::StrCat(TotalsText(), " are done. ", kHowToResume));
-    }
+      if (client::MonotonicNow() - last_progress > stall_timeout)
+        return absl::FailedPreconditionError(StallText(stall_timeout, stepped));
+      SYNOD_RETURN_IF_ERROR(stepped);
+      return run_.Totals().partitions_done > finished ? "" : TotalsText() + " are done";
+    };
+    // Each finished partition begins a new wait, whose pauses are short again.
+    const Wait wait = {.limit = absl::InfiniteDuration(), .first_told = absl::Seconds(15), .bar = &bar_};
+    while (status.ok() && !run_.done()) status = WaitUntilClear(env_, wait, step);
+    if (run_.done()) return Conclude();
+    bar_.Wipe();
+    if (interrupts.interrupted()) return env_.Interrupted(absl::StrCat(TotalsText(), " are done. ", kHowToResume));
+    return env_.Refuse(absl::StrCat(status.message(), ". ", kHowToResume));
   }
 
  private:
@@ -198,15 +198,13 @@ class MoveCommand {
     return absl::StrCat("no progress for ", absl::FormatDuration(timeout), ". ", absl::StrJoin(reasons, ". "));
   }
 
-  int GiveUp(const std::string& why) {
-    bar_.Wipe();
-    return env_.Refuse(absl::StrCat(why, ". ", kHowToResume));
-  }
-
   int Conclude() {
     if (const size_t factor = options_.goal.replication_factor; factor > 0 && !options_.cancel) {
+      const std::string& topic = *options_.goal.topics.begin();
+      bar_.Wipe();
+      if (!run_.layout().topics.contains(topic)) return env_.Refuse("topic " + topic + " was deleted meanwhile");
       Print(MoveTotalsJson("done", run_.Totals()),
-            absl::StrCat("Topic ", *options_.goal.topics.begin(), " has replication factor ", factor, "."));
+            absl::StrCat("Topic ", topic, " has replication factor ", factor, "."));
       return kExitOk;
     }
     if (options_.cancel || options_.goal.rebalance) {

@@ -9,13 +9,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/client/call.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/json_output.h"
-#include "coordinator/cli/progress.h"
+#include "coordinator/cli/waiting.h"
 
 namespace synod::cli {
 namespace {
@@ -57,7 +56,8 @@ std::map<int32_t, absl::StatusOr<Verified>> AwaitVerification(Environment& env, 
   std::map<int32_t, absl::StatusOr<Verified>> results;
   for (const int32_t id : ids) results[id] = AskVerification(brokers, id, topic, /*start=*/true);
   Progress progress(env.ProgressStream(), "verify, in MB", 0);
-  for (absl::Duration worked_at = client::MonotonicNow(); !env.interrupted(); absl::SleepFor(kVerifyPoll)) {
+  absl::Duration worked_at = client::MonotonicNow();
+  const auto look = [&](const Interrupts&) -> std::string {
     double bytes = 0, remaining = 0;
     bool works = false, has_gaps = false;
     for (auto& [id, result] : results) {
@@ -76,8 +76,11 @@ std::map<int32_t, absl::StatusOr<Verified>> AwaitVerification(Environment& env, 
     progress.Retitle(remaining > 0 ? "verify, in MB" : "repair", megabytes(bytes));
     progress.Set(megabytes(bytes - remaining));
     if (works) worked_at = client::MonotonicNow();
-    if (!works && (!has_gaps || client::MonotonicNow() - worked_at >= kGapPatience)) break;
-  }
+    if (!works && (!has_gaps || client::MonotonicNow() - worked_at >= kGapPatience)) return "";
+    return remaining > 0 ? Grouped(megabytes(remaining)) + " MB are still to be read" : "the replicas repair damage";
+  };
+  // It fails only if the command is interrupted.
+  (void)WaitUntilClear(env, {.limit = absl::InfiniteDuration(), .longest_pause = kVerifyPoll, .bar = &progress}, look);
   return results;
 }
 
@@ -131,6 +134,9 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
   const Interrupts interrupts;
   const auto results = AwaitVerification(env, *access.brokers, ids, topic);
   if (interrupts.interrupted()) return env.Interrupted();
+  // Brokers report no damage in a topic that was deleted meanwhile.
+  const absl::Status exists = topic.has_value() ? access.brokers->Topic(*topic).status() : absl::OkStatus();
+  if (absl::IsNotFound(exists)) return FailBrokers(env, exists, *topic);
   int code = kExitOk;
   bool intact = true;
   for (const auto& [id, result] : results) {
