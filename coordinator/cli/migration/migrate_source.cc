@@ -4,9 +4,7 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <utility>
 
@@ -18,8 +16,8 @@
 #include "absl/strings/str_split.h"
 #include "coordinator/base/host_port.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/base/system_file.h"
 #include "coordinator/cli/backup/backup_client.h"
-#include "coordinator/cli/input.h"
 #include "coordinator/cli/migration/zookeeper_peer.h"
 #include "coordinator/client/client_socket.h"
 #include "coordinator/client/server_list.h"
@@ -53,10 +51,10 @@ absl::StatusOr<SourceKeys> ParseSourceKeys(std::string_view text) {
 }
 
 absl::StatusOr<SourceKeys> ReadSourceKeys(const std::string& path) {
-  std::ifstream in(path, std::ios::binary);
-  const absl::StatusOr<std::string> text =
-      in.is_open() ? ReadToEnd(in) : absl::StatusOr<std::string>(absl::ErrnoToStatus(errno, "cannot open the file"));
-  absl::StatusOr<SourceKeys> keys = text.ok() ? ParseSourceKeys(*text) : absl::StatusOr<SourceKeys>(text.status());
+  const absl::StatusOr<std::string> text = ReadSmallFile(path);
+  if (!text.ok())
+    return absl::InvalidArgumentError(absl::StrCat(path, ": cannot open the file: ", text.status().message()));
+  absl::StatusOr<SourceKeys> keys = ParseSourceKeys(*text);
   if (!keys.ok()) return absl::InvalidArgumentError(absl::StrCat(path, ": ", keys.status().message()));
   return keys;
 }
