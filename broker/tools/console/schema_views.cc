@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/tools/schemas/subjects.h"
+#include "broker/tools/schemas/registry.h"
 #include "coordinator/base/status_macros.h"
 
 namespace synod::console::topics {
@@ -20,7 +20,7 @@ absl::StatusOr<Json> AskSchemaRegistry(const std::string& registry, std::initial
         "docs/schema_registry.md#reading-records.");
   }
   SYNOD_ASSIGN_OR_RETURN(const schemas::RegistryConfig config, schemas::ReadRegistryConfig(registry));
-  SYNOD_ASSIGN_OR_RETURN(const std::string body, schemas::GetSubjects(config, segments));
+  SYNOD_ASSIGN_OR_RETURN(const std::string body, schemas::Registry(config).Subjects(segments));
   const auto answer = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!is_expected(answer))
     return absl::UnavailableError(config.urls.front() + " does not answer like a schema registry; check the URL");

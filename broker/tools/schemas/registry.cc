@@ -10,7 +10,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "broker/tools/schemas/subjects.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/client/stream_loop.h"
 #include "coordinator/tls/context.h"
@@ -169,25 +168,18 @@ absl::Status Registry::Load(const std::string& path, const std::string& name, st
 
 absl::StatusOr<std::string> Registry::Get(const std::string& path) {
   for (int64_t left = std::ssize(config_.urls);; --left) {
-    absl::StatusOr<std::string> body = GetFrom(config_.urls.front(), path, (deadline_ - client::MonotonicNow()) / left);
+    absl::StatusOr<std::string> body =
+        HttpGet(curl_.get(), config_, config_.urls.front(), path, (deadline_ - client::MonotonicNow()) / left);
     if (!absl::IsUnavailable(body.status()) || left == 1) return body;
     std::ranges::rotate(config_.urls, config_.urls.begin() + 1);
   }
 }
 
-absl::StatusOr<std::string> Registry::GetFrom(const std::string& url, const std::string& path, absl::Duration timeout) {
-  return HttpGet(curl_.get(), config_, url, path, timeout);
-}
-
-absl::StatusOr<std::string> GetSubjects(const RegistryConfig& config, std::initializer_list<std::string> segments) {
+absl::StatusOr<std::string> Registry::Subjects(std::initializer_list<std::string> segments) {
   std::string path = "/subjects";
   for (const std::string& segment : segments) absl::StrAppend(&path, "/", PathSegment(segment));
-  const std::unique_ptr<void, void (*)(void*)> curl(NewCurlHandle(), &curl_easy_cleanup);
-  absl::StatusOr<std::string> body;
-  for (const std::string& url : config.urls) {
-    body = HttpGet(curl.get(), config, url, path, kRegistryTimeout / std::ssize(config.urls));
-    if (!absl::IsUnavailable(body.status())) break;
-  }
+  deadline_ = client::MonotonicNow() + kRegistryTimeout;
+  absl::StatusOr<std::string> body = Get(path);
   if (absl::IsInvalidArgument(body.status()))
     return absl::UnavailableError(absl::StrCat("the schema registry's answer for ", path, " is larger than 4 MiB"));
   return body;

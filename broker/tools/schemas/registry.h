@@ -1,6 +1,7 @@
 // A caching client of a Confluent-compatible schema registry.
 #pragma once
 
+#include <initializer_list>
 #include <map>
 #include <memory>
 #include <set>
@@ -23,13 +24,14 @@ class Registry {
 
   // Blocks; the result is valid until the next call. A failure is repeated for ten seconds without a request.
   absl::StatusOr<const Schema*> Find(const Framed& framed);
+  // The body at /subjects, followed by these path segments. It blocks, and is not cached. Errors are as for Get.
+  absl::StatusOr<std::string> Subjects(std::initializer_list<std::string> segments);
 
  private:
   // Adds the schema at `path` after those that it refers to. `names` are those that were added or are being added.
   absl::Status Load(const std::string& path, const std::string& name, std::set<std::string>* names, Schema* schema);
   // NotFound is about the path, and any other error about the registry.
   absl::StatusOr<std::string> Get(const std::string& path);
-  absl::StatusOr<std::string> GetFrom(const std::string& url, const std::string& path, absl::Duration timeout);
 
   RegistryConfig config_;
   const std::unique_ptr<void, void (*)(void*)> curl_;  // keeps the connection
