@@ -2,6 +2,7 @@
 import contextlib
 import json
 import sys
+import time
 import types
 from pathlib import Path
 
@@ -178,8 +179,13 @@ def the_console_changes_topics_groups_and_brokers(state):
     state.synod("produce", "made", *"abc")
     state.synod("consume", "made", "--group", "readers", "--until-end")
     browser.wait(lambda: browser.rows("Partitions")[0][5] == "3", "the end offset")
-    change(browser, "Delete records", "Delete records", "2 offsets", Partition="0", First_offset="2")
+    change(browser, "Delete records", "Delete records", "2 offsets", Partition="0", First_record="2")
     equal(records(state, "made"), ["c"])
+    moment = f"@{time.time_ns() // 1_000_000}"
+    state.synod("produce", "made", "d")
+    browser.wait(lambda: browser.rows("Partitions")[0][5] == "4", "the new end offset")
+    change(browser, "Delete records", "Delete records", "will start at the first record from", Partition="0", First_record=moment)
+    equal(records(state, "made"), ["d"])
     change(browser, "Add partitions", "Add partitions", "another partition", New_total="2")
     browser.wait(lambda: len(browser.rows("Partitions")) == 2, "the new partition")
     browser.click("link", "Settings")

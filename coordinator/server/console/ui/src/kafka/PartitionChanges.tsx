@@ -2,10 +2,11 @@
 import type { JSX } from "preact";
 
 import { Fields, Notice } from "../components/Layout";
-import { send, type Schemas } from "../lib/api";
+import { get, send, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { ChangeButton, invalid, type Plan } from "./ChangeDialog";
 import { TopicLink } from "./links";
+import { parseTime } from "./time";
 
 interface Props {
   topic: Schemas["Topic"];
@@ -60,12 +61,27 @@ export function ElectLeaders({ topic: { name, partitions }, onDone }: Props): JS
   );
 }
 
+/** Reads `typed` like the --before of `synod topic delete-records`. `time` is set if it is a time. */
+async function firstToKeep(name: string, partition: number, typed: string, end: number): Promise<{ before: number; time?: number }> {
+  if (/^\+?\d+$/.test(typed)) return { before: Number(typed) };
+  if (["end", "latest", "newest"].includes(typed)) return { before: end };
+  const time = await parseTime(typed);
+  // The browser's clock may be wrong.
+  if (time > await parseTime("now")) throw invalid(`${typed} is in the future. To delete all records, write “end”.`);
+  const found = (await get("/topic/offsets", { name, time_ms: time })).offsets.find((row) => row.partition === partition);
+  if (!found) throw invalid("The partition's leader has not told its offsets.");
+  return { before: Math.min(found.offset ?? end, end), time };
+}
+
 export function DeleteRecords({ topic: { name, partitions }, onDone }: Props): JSX.Element {
-  const plan = (field: (name: string) => string): Plan => {
-    const query = { name, partition: Number(field("partition")), before: Number(field("before")) };
-    const { start_offset: start = null, end_offset: end = null } = partitions.find(({ id }) => id === query.partition) ?? {};
+  const plan = async (field: (name: string) => string): Promise<Plan> => {
+    const partition = Number(field("partition"));
+    const { start_offset: start = null, end_offset: end = null } = partitions.find(({ id }) => id === partition) ?? {};
     if (start === null || end === null) throw invalid("The partition's leader has not told its offsets.");
-    if (query.before <= start || query.before > end) throw invalid(`The partition's log starts at ${String(start)} and ends at ${String(end)}. Give an offset after its start, up to its end.`);
+    const { before, time } = await firstToKeep(name, partition, field("before").trim(), end);
+    if (time !== undefined && before <= start) throw invalid(`The partition does not begin with records from before ${format.dateTime(time)}, so there is nothing to delete.`);
+    if (before <= start || before > end) throw invalid(`The partition's log starts at ${String(start)} and ends at ${String(end)}. Give an offset after its start, up to its end.`);
+    const query = { name, partition, before };
     return {
       action: "Delete records",
       danger: true,
@@ -77,6 +93,7 @@ export function DeleteRecords({ topic: { name, partitions }, onDone }: Props): J
             ["Deleted", format.plural(query.before - start, "offset")],
             ["Kept", format.plural(end - query.before, "offset")],
           ]} />
+          {time !== undefined && <p>The log will start at the first record from {format.dateTime(time)} on.</p>}
           <Notice tone="warning">This cannot be undone.</Notice>
         </>
       ),
@@ -86,7 +103,10 @@ export function DeleteRecords({ topic: { name, partitions }, onDone }: Props): J
   return (
     <ChangeButton title="Delete records" plan={plan}>
       <label>Partition<input required name="partition" type="number" min={0} max={partitions.length - 1} /></label>
-      <label>First offset to keep<input required name="before" type="number" min={0} /></label>
+      <label>
+        First record to keep: an offset, a time (UTC unless a zone follows), or “end” for none
+        <input required name="before" placeholder="1500, or 7d ago" spellcheck={false} autocapitalize="off" />
+      </label>
     </ChangeButton>
   );
 }

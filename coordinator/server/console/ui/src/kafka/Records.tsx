@@ -10,13 +10,15 @@ import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { navigate, useRoute } from "../lib/router";
 import { useStream } from "../lib/stream";
+import { invalid } from "./ChangeDialog";
 import { RecordSearch } from "./RecordSearch";
 import { HiddenRecords, RecordTable } from "./RecordTable";
+import { withoutUnit } from "./settings";
 import { parseTime, TimeField } from "./time";
 
 const PAGE_RECORDS = 50;
 const LIVE_RECORDS = 200;
-const DEFAULT_SCAN_MIB = 1024;
+const DEFAULT_SCAN_BYTES = 2 ** 30;
 
 interface Selection {
   name: string;
@@ -26,6 +28,13 @@ interface Selection {
 
 function numberOf(text: string | undefined): number | undefined {
   return text === undefined || text === "" ? undefined : Number(text);
+}
+
+/** Reads a size with the parser of `synod`. Rejects with an ApiError. */
+async function parseScanLimit(typed: string): Promise<number> {
+  const bytes = Math.ceil(Number(await withoutUnit("scan.bytes", typed)));
+  if (!(bytes > 0)) throw invalid(`“${typed}” is not a size above 0; write one such as 500M or 10GB.`);
+  return bytes;
 }
 
 function Stored({ query }: { query: QueryOf<"/topic/records"> }): JSX.Element {
@@ -89,7 +98,7 @@ function Live(selection: Selection): JSX.Element {
 
 function StartForm({ partitions, onShow }: { partitions: number; onShow: () => void }): JSX.Element {
   const route = useRoute();
-  const { partition, offset, time, live, key, value, header, exact, scan } = route.query;
+  const { partition, offset, time, live, key, value, header, exact, scan_bytes: scan } = route.query;
   const unset = (key ?? value ?? header) === undefined ? "latest" : "oldest"; // a search reads forward
   const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : unset);
   const [isolation, setIsolation] = useState(route.query.isolation ?? "");
@@ -100,14 +109,16 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
     const form = new FormData(event.currentTarget);
     const field = (name: string): string | null => (form.get(name) as string | null) || null;
     const typedTime = field("time");
+    const typedScan = field("scan");
     setError(undefined);
     navigate(route.with({
       partition: field("partition"),
       isolation: isolation || null,
       offset: start === "oldest" ? 0 : field("offset"),
       time: typedTime === null ? null : await parseTime(typedTime),
+      scan_bytes: typedScan === null ? null : await parseScanLimit(typedScan),
       live: start === "live" ? 1 : null,
-      ...Object.fromEntries(["key", "value", "header", "exact", "scan", "after", "before"].map((name) => [name, field(name)])),
+      ...Object.fromEntries(["key", "value", "header", "exact", "after", "before"].map((name) => [name, field(name)])),
     }));
     onShow();
   };
@@ -140,7 +151,10 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
             <input type="search" name="value" aria-label="Search in values" placeholder="Value contains" spellcheck={false} defaultValue={value} />
             <input type="search" name="header" aria-label="Search in headers" placeholder="Header: NAME or NAME=TEXT" spellcheck={false} defaultValue={header} />
             <label class="check"><input type="checkbox" name="exact" defaultChecked={exact !== undefined} /> Exact</label>
-            <label>Scan at most <input class="short" name="scan" type="number" min={1} placeholder={String(DEFAULT_SCAN_MIB)} defaultValue={scan} /> MiB</label>
+            <label>
+              Scan at most{" "}
+              <input class="short" name="scan" spellcheck={false} placeholder={format.bytes(DEFAULT_SCAN_BYTES)} defaultValue={scan && format.bytes(Number(scan))} />
+            </label>
           </>
         )}
         <button type="submit" class="primary">Show</button>
@@ -154,13 +168,13 @@ export function Records({ name, partitions }: { name: string; partitions: number
   const route = useRoute();
   const isolation = route.query.isolation === "read_uncommitted" ? "read_uncommitted" : undefined;
   const selection: Selection = { name, partition: numberOf(route.query.partition), isolation };
-  const { key, value, header, exact, offset, time, scan, live } = route.query;
+  const { key, value, header, exact, offset, time, scan_bytes: scan, live } = route.query;
   const query = { ...selection, offset: numberOf(offset), time_ms: numberOf(time) };
   // A view starts again when the form is sent, but not when its table is sorted.
   const [shows, setShows] = useState(0);
   const view = JSON.stringify([query, key, value, header, exact, scan, live]);
   const instance = `${String(shows)} ${view}`;
-  const limitBytes = Math.max(1, Math.floor(Number(scan)) || DEFAULT_SCAN_MIB) * 2 ** 20;
+  const limitBytes = Math.max(1, Math.floor(Number(scan)) || DEFAULT_SCAN_BYTES);
   return (
     <>
       <StartForm key={view} partitions={partitions} onShow={() => { setShows(shows + 1); }} />
