@@ -327,7 +327,7 @@ void AddImport(CLI::App& app, Environment& env, Run& run) {
       "exactly where it stopped. Data (including null and empty data), ACLs and sequence counters are preserved;\n"
       "versions, times and zxids are new. For another ensemble's export, zxids first jump above those of that "
       "ensemble,\n"
-      "which needs ADMIN permission on / and ends the possibility of a rollback to Synod 0.1.\n"
+      "which needs ADMIN permission on / and raises the state-machine version to 3.\n"
       "--from-zookeeper also keeps versions, times and quotas, which needs ADMIN permission on each znode and raises\n"
       "the state-machine version to 5. Container and TTL znodes become persistent, and ephemeral znodes are skipped.\n"
       "If the imported ACLs restrict access, use --auth with an identity that they allow.\n"

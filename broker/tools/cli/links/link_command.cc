@@ -274,7 +274,7 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
   add("delete", kLinkWrites, &DeleteLink, "Delete a link that no topic follows; its topics stay");
   for (CLI::App* verb : {promote, reverse, failover})
     verb->add_flag("--producers-restarted", o->producers_restarted,
-                   "Confirm that no producer from before the upgrade to 0.4 will write to the topics");
+                   "Confirm that the producers whose ids may clash with copied ones have been restarted");
   for (CLI::App* verb : {promote, reverse, failover, rewind})
     verb->add_flag("--execute", o->execute, "Do it; otherwise only the plan is printed");
   for (CLI::App* verb : {promote, failover, rewind, unfence})
