@@ -30,10 +30,13 @@ void ClientBuffers::DropLargest() {
     Holder* holder;
   };
   constexpr int64_t kFullWeightMs = 1000;
+  // Without it, a flood of fresh replies would weigh less than a small one that a busy server has not sent yet.
+  constexpr int64_t kFirstWeightMs = 100;
   const absl::Duration now = clock_->Monotonic();
   std::vector<Candidate> candidates;
   for (const auto& [holder, entry] : entries_) {
-    const int64_t age_ms = std::clamp<int64_t>(absl::ToInt64Milliseconds(now - entry.since), 1, kFullWeightMs);
+    const int64_t age_ms =
+        std::clamp<int64_t>(absl::ToInt64Milliseconds(now - entry.since), kFirstWeightMs, kFullWeightMs);
     if (!entry.dropped) candidates.push_back({entry.bytes * static_cast<uint64_t>(age_ms), entry.number, holder});
   }
   const auto lighter = [](const Candidate& a, const Candidate& b) {

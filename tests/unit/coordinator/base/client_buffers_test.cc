@@ -51,6 +51,13 @@ TEST_F(ClientBuffersTest, AFreshReplyOutlastsSmallerOnesThatAreNotRead) {
   EXPECT_TRUE(paused.dropped);
 }
 
+TEST_F(ClientBuffersTest, ASmallOldReplyOutlastsAFloodOfFreshOnes) {
+  const Client& quiet = Hold("10.0.0.1", 5);
+  clock_.now += absl::Seconds(1);
+  for (int i = 0; i < 100; ++i) Hold("10.0.0.2", 2);
+  EXPECT_FALSE(quiet.dropped);
+}
+
 TEST_F(ClientBuffersTest, DroppedBytesCountUntilTheyAreFreed) {
   EXPECT_FALSE(Hold("10.0.0.1", 120).dropped) << "it is alone";
   Hold("10.0.0.2", 40);
