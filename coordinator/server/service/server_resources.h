@@ -11,13 +11,13 @@
 namespace synod::service {
 
 struct ServerResources {
-  explicit ServerResources(const ServiceConfig& config)
-      : watch_bytes("watch_bytes", config.watch_bytes_max),
-        watch_streams("watch_streams", config.max_watch_streams),
-        connections("connections", config.max_connections),
-        detached_sessions("detached_sessions", std::max<uint64_t>(2 * uint64_t{config.max_connections}, 10'000)),
-        unary_calls("unary_calls", config.max_unary_calls),
-        request_bytes("request_bytes", config.total_bytes_max) {}
+  ServerResources(const ServiceConfig& config, const Clock* clock)
+      : watch_bytes(clock, "watch_bytes", config.watch_bytes_max),
+        watch_streams(clock, "watch_streams", config.max_watch_streams),
+        connections(clock, "connections", config.max_connections),
+        detached_sessions(clock, "detached_sessions", std::max<uint64_t>(2 * uint64_t{config.max_connections}, 10'000)),
+        unary_calls(clock, "unary_calls", config.max_unary_calls),
+        request_bytes(clock, "request_bytes", config.total_bytes_max) {}
 
   std::array<const SharedResource*, 6> All() const {
     return {&watch_bytes, &watch_streams, &connections, &detached_sessions, &unary_calls, &request_bytes};

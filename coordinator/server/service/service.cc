@@ -68,7 +68,7 @@ struct Service::Impl {
   MigrationGate migration{{config, state}};
   MigrationPhase migration_phase = MigrationPhase::kNone;  // as FollowMigration last saw it
   TenantTable tenants{config.policy, clock};
-  ServerResources resources{config};
+  ServerResources resources{config, &clock};
   std::function<std::vector<ResourceStatus>()> other_resources;
   const std::shared_ptr<ClientBuffers> buffers =
       std::make_shared<ClientBuffers>(&clock, config.client_buffer_bytes, "clientBufferMb");

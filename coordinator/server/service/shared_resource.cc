@@ -31,7 +31,25 @@ bool SharedResource::MakeRoom(const Share& share, uint64_t amount) {
   return true;
 }
 
+void SharedResource::CountRefusal() {
+  ++refusals_;
+  // The search visits every address, so a flood of refusals repeats it only once a second.
+  if (clock_->Monotonic() - refused_at_ < absl::Seconds(1)) return;
+  refused_at_ = clock_->Monotonic();
+  at_refusal_ = PresentStatus();
+}
+
 ResourceStatus SharedResource::Status() const {
+  ResourceStatus status = PresentStatus();
+  if (!status.scarce && clock_->Monotonic() - refused_at_ < absl::Minutes(1)) {
+    status.scarce = true;
+    status.largest_address = at_refusal_.largest_address;
+    status.largest_amount = at_refusal_.largest_amount;
+  }
+  return status;
+}
+
+ResourceStatus SharedResource::PresentStatus() const {
   ResourceStatus status;
   status.name = name_;
   status.used = used();

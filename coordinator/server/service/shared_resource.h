@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "absl/time/time.h"
+#include "coordinator/base/clock.h"
 #include "coordinator/base/ids.h"
 
 namespace synod::service {
@@ -17,9 +19,9 @@ struct ResourceStatus {
   std::string_view name;  // see inspect::DescribeSharedResource
   uint64_t used = 0;
   uint64_t capacity = 0;
-  bool scarce = false;    // over 80 % are used, so the largest holders are refused now or soon
+  bool scarce = false;    // over 80 % are used, or somebody was refused in the last minute
   uint64_t refusals = 0;  // since the start
-  // The address that holds the most. Empty if there is none.
+  // The address that holds the most, or that did at the last refusal if the use has fallen since. Empty: none.
   std::string largest_address;
   uint64_t largest_amount = 0;
   SessionId largest_session;  // of that address, for a scarce watch_bytes; otherwise 0
@@ -74,7 +76,8 @@ class SharedResource {
   }
 
   // `name` must be a constant.
-  SharedResource(std::string_view name, uint64_t capacity) : name_(name), capacity_(capacity) {}
+  SharedResource(const Clock* clock, std::string_view name, uint64_t capacity)
+      : clock_(clock), name_(name), capacity_(capacity) {}
   SharedResource(const SharedResource&) = delete;
   SharedResource& operator=(const SharedResource&) = delete;
 
@@ -89,7 +92,8 @@ class SharedResource {
   // Makes room for what a client held before it reconnected, beyond the capacity if need be, so that it takes nothing
   // from the reserve. False: the resource would exceed twice its capacity, and the reserve does not serve this share.
   bool MakeRoom(const Share& share, uint64_t amount);
-  void CountRefusal() { ++refusals_; }
+  // Also remembers the largest holder, because the resource may be full for only a moment.
+  void CountRefusal();
 
   // What several shares hold in common, and the total therefore counts more than once. Set it before the shares.
   void set_overlap(uint64_t overlap) { overlap_ = overlap; }
@@ -107,8 +111,10 @@ class SharedResource {
 
   uint64_t unreserved() const { return capacity_ - capacity_ / kReserveDivisor; }
   bool ReserveHasRoom(const Share& share, Claim claim, uint64_t amount) const;
+  ResourceStatus PresentStatus() const;
   void RepayOverdraft() { overdraft_ = std::min(overdraft_, used() - std::min(used(), unreserved())); }
 
+  const Clock* const clock_;
   const std::string_view name_;
   const uint64_t capacity_;
   Accounts accounts_;
@@ -116,6 +122,8 @@ class SharedResource {
   uint64_t overlap_ = 0;
   uint64_t overdraft_ = 0;  // what MakeRoom has added to the capacity; it falls with the use
   uint64_t refusals_ = 0;
+  ResourceStatus at_refusal_;
+  absl::Duration refused_at_ = -absl::InfiniteDuration();
 };
 
 }  // namespace synod::service

@@ -16,20 +16,12 @@ LockedResource::Grant LockedResource::Take(std::string_view address, uint64_t am
   share->Set(amount);
   if (has_room) return Grant(share.release(), {this});
   resource_.CountRefusal();
-  at_refusal_ = resource_.Status();
-  scarce_until_ = std::chrono::steady_clock::now() + std::chrono::minutes(1);
   return Grant(nullptr, {this});
 }
 
 service::ResourceStatus LockedResource::Status() const {
   const absl::MutexLock lock(&mutex_);
-  service::ResourceStatus status = resource_.Status();
-  if (!status.scarce && std::chrono::steady_clock::now() < scarce_until_) {
-    status.scarce = true;
-    status.largest_address = at_refusal_.largest_address;
-    status.largest_amount = at_refusal_.largest_amount;
-  }
-  return status;
+  return resource_.Status();
 }
 
 }  // namespace synod::frontdoor

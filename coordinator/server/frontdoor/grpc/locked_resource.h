@@ -1,18 +1,18 @@
 // A SharedResource that gRPC's threads take from (L14).
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <string_view>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "coordinator/base/system_clock.h"
 #include "coordinator/server/service/shared_resource.h"
 
 namespace synod::frontdoor {
 
-// Any thread. It may be full for only a moment, so it counts as scarce for a minute after a refusal.
+// Any thread.
 class LockedResource {
   struct Releaser {
     LockedResource* resource;
@@ -24,17 +24,16 @@ class LockedResource {
   using Grant = std::unique_ptr<service::SharedResource::Share, Releaser>;
 
   // `name` must be a constant.
-  LockedResource(std::string_view name, uint64_t capacity) : resource_(name, capacity) {}
+  LockedResource(std::string_view name, uint64_t capacity) : resource_(&clock_, name, capacity) {}
 
   // Null: there is no room for this address.
   Grant Take(std::string_view address, uint64_t amount);
   service::ResourceStatus Status() const;
 
  private:
+  SystemClock clock_;
   mutable absl::Mutex mutex_;
   service::SharedResource resource_ ABSL_GUARDED_BY(mutex_);
-  service::ResourceStatus at_refusal_ ABSL_GUARDED_BY(mutex_);
-  std::chrono::steady_clock::time_point scarce_until_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace synod::frontdoor

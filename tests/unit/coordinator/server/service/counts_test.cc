@@ -106,6 +106,9 @@ TEST(Shortage, ASessionThatLeaksWatchesIsRefusedAndKeepsWhatItHas) {
   EXPECT_EQ(status.largest_address, kBigHost);
   EXPECT_EQ(status.largest_session, leaker.connected.session);
   w.service.ConnectionClosed(leaker.id, true);
+  EXPECT_TRUE(ResourceNamed(w, "watch_bytes").scarce) << "a short shortage must be seen too";
+  EXPECT_EQ(ResourceNamed(w, "watch_bytes").largest_address, kBigHost);
+  w.AdvanceAcknowledged(absl::Minutes(1));
   EXPECT_FALSE(ResourceNamed(w, "watch_bytes").scarce);
 }
 
