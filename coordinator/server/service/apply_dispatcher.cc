@@ -9,8 +9,11 @@ namespace {
 
 // For RateGate, which paces the client's retries. A command that was refused for a shortage no longer says what it was.
 void NoteOutcome(const statemachine::Command& command, tree::Error error, const Clock& clock, SessionDelay* delay) {
-  if (error == tree::Error::kOk && delay->latch_pending && IsCreateOfLatch(command.operation))
+  if (error == tree::Error::kOk && (delay->latch_pending || delay->latch_refused) &&
+      IsCreateOfLatch(command.operation)) {
     delay->latch_pending = false;
+    delay->latch_refused.reset();
+  }
   const bool of_ephemeral = error == tree::Error::kLimitExceeded;
   if (!of_ephemeral && error != tree::Error::kRefusedMemory && error != tree::Error::kRefusedDisk) return;
   delay->refusal = {clock.Monotonic(), of_ephemeral};
