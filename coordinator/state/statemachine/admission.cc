@@ -8,6 +8,8 @@
 namespace synod::statemachine {
 namespace {
 
+constexpr auto kReserveParts = static_cast<int64_t>(ReserveClaim::kNone);
+
 int64_t SizeOfTree(const State& state) {
   return static_cast<int64_t>(state.tree->data_bytes() + state.acls.memory_bytes()) +
          static_cast<int64_t>(state.tree->node_count()) * kZnodeOverheadBytes;
@@ -41,18 +43,19 @@ bool Admission::Admit(const State& state, std::string_view command, interfaces::
   return true;
 }
 
+int64_t Admission::ReserveBytes() const {
+  return std::max(kReserveBytesMin, size_at_limit_.value_or(0) / kReserveShare);
+}
+
 // Each claim leaves a sixth of the reserve to the one before it, so that no client can keep brokers from recovering.
 int64_t Admission::RoomAfter(const State& state, const GrowthBound& bound) const {
   if (bound.claim == ReserveClaim::kNone) return -1;
-  const int64_t at_limit = size_at_limit_.value_or(0);
-  const int64_t reserve = std::max(kReserveBytesMin, at_limit / kReserveShare);
-  const int64_t used = SizeOfTree(state) - at_limit + pending_.bytes();
-  constexpr auto kParts = static_cast<int64_t>(ReserveClaim::kNone);
-  return reserve * (kParts - static_cast<int64_t>(bound.claim)) / kParts - used - bound.bytes;
+  const int64_t used = SizeOfTree(state) - size_at_limit_.value_or(0) + pending_.bytes();
+  return ReserveBytes() * (kReserveParts - static_cast<int64_t>(bound.claim)) / kReserveParts - used - bound.bytes;
 }
 
-// An address leaves a quarter of what it holds to the others (L14). Its locks are counted anew each time, because they
-// also go with deletions and with their sessions.
+// The end of the locks' part serves an address only while four times what it holds stays free (L14). Its locks are
+// counted anew each time, because they also go with deletions and with their sessions.
 bool Admission::TakeLock(const State& state, SessionId session, const GrowthBound& bound, int64_t room) {
   LockHolder& holder = lock_holders_[AddressOf(state, session)];
   const auto locks_of = [&](SessionId id) { return state.tree->EphemeralCount(id) + pending_.EphemeralsOf(id); };
@@ -60,7 +63,8 @@ bool Admission::TakeLock(const State& state, SessionId session, const GrowthBoun
   if (holder.sessions.empty()) holder.largest_lock_bytes = 0;
   int64_t held = holder.container_bytes;
   for (const SessionId id : holder.sessions) held += static_cast<int64_t>(locks_of(id)) * holder.largest_lock_bytes;
-  if (bound.claim == ReserveClaim::kLocks && room < held / 4) return false;
+  if (bound.claim == ReserveClaim::kLocks && room < std::min(ReserveBytes() / kReserveParts * 3 / 4, 4 * held))
+    return false;
   if (bound.ephemeral_owners.empty()) {
     holder.container_bytes += bound.bytes;
   } else {

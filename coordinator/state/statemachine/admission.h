@@ -50,6 +50,7 @@ class Admission {
     int64_t container_bytes = 0;  // of all that they have created in this shortage
   };
 
+  int64_t ReserveBytes() const;
   // What remains of the reserve for the command's claim if it succeeds. It does not fit if that is negative.
   int64_t RoomAfter(const State& state, const GrowthBound& bound) const;
   // Notes the lock, unless the session's address holds so much that `room` must stay free for others.

@@ -25,6 +25,9 @@ constexpr size_t kReserveLocksOfSession = 64;
 constexpr std::array<std::string_view, 6> kRecoveryRoots = {"/synod/reports",    "/synod/recovery",
                                                             "/synod/losses",     "/synod/marks",
                                                             "/synod/quarantine", "/admin/preferred_replica_election"};
+// Below any chroot. Only the znodes of brokers get their parts of the reserve, or any gRPC client could use those up.
+constexpr std::array<std::string_view, 7> kBrokerRoots = {
+    "/brokers/", "/controller", "/synod/", "/consumers/", "/config/", "/admin/", "/latest_producer_id_block"};
 
 // A command is credited with deleted subtrees up to this size, which keeps its admission short.
 constexpr uint64_t kCountedDescendantsMax = 1000;
@@ -39,11 +42,13 @@ int64_t ZnodeBytes(std::string_view path, int64_t length) {
   return kZnodeOverheadBytes + static_cast<int64_t>(path.size() - (path.rfind('/') + 1)) + length;
 }
 
+bool HasAnyOf(std::string_view path, std::span<const std::string_view> roots) {
+  return std::ranges::any_of(roots, [path](std::string_view root) { return path.contains(root); });
+}
+
 ReserveClaim ClaimOfPath(std::string_view path, int64_t bytes) {
   if (IsAtOrBelow(path, kQuotaRoot) && bytes <= kReserveEphemeralBytes) return ReserveClaim::kQuotas;
-  const bool recovery = std::ranges::any_of(
-      kRecoveryRoots, [path](std::string_view root) { return path.find(root) != std::string_view::npos; });
-  return recovery ? ReserveClaim::kRecovery : ReserveClaim::kNone;
+  return HasAnyOf(path, kRecoveryRoots) ? ReserveClaim::kRecovery : ReserveClaim::kNone;
 }
 
 // With its slash. Any bytes will do.
@@ -157,7 +162,10 @@ class GrowthWalk {
     const std::optional<int64_t> shortest = Find(path).shortest;
     if (!shortest) fails_ = true;
     const int64_t bytes = length - shortest.value_or(length);
-    Grow(bytes, bytes <= kReserveLongerBytes && native() ? ReserveClaim::kLongerData : ClaimOfPath(path, bytes));
+    ReserveClaim claim = ClaimOfPath(path, bytes);
+    if (bytes <= kReserveLongerBytes && native())
+      claim = std::min(claim, HasAnyOf(path, kBrokerRoots) ? ReserveClaim::kLongerData : ReserveClaim::kLockExtras);
+    Grow(bytes, claim);
     Write(path, length);
   }
 
@@ -198,8 +206,10 @@ class GrowthWalk {
       return std::min(of_path, held < kReserveEphemeralsOfSession ? ReserveClaim::kLocks : ReserveClaim::kLockExtras);
     if (!IsEphemeral(op.mode)) return of_path;
     if (held < kReserveLocksOfSession) bound_->ephemeral_owners.push_back(command_.session);
-    if (held < kReserveEphemeralsOfSession)
-      return native() && !IsSequential(op.mode) ? ReserveClaim::kEphemerals : ReserveClaim::kLocks;
+    if (held < kReserveEphemeralsOfSession) {
+      const bool of_broker = native() && !IsSequential(op.mode) && HasAnyOf(op.path, kBrokerRoots);
+      return of_broker ? ReserveClaim::kEphemerals : ReserveClaim::kLocks;
+    }
     return held < kReserveLocksOfSession ? std::min(of_path, ReserveClaim::kLockExtras) : of_path;
   }
 

@@ -189,16 +189,41 @@ TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  /
   // The reserve counts whole paths, and Size only names.
   const auto used = [&] { return Size() - before + reports * std::ssize(std::string_view("/synod/reports")); };
   int pipelined = 0;
-  while (pipelined < 10'000 && Queue(ephemeral(absl::StrCat("/e", pipelined), 1000), h_.NewSession(pipelined + 3)))
+  while (pipelined < 10'000 &&
+         Queue(ephemeral(absl::StrCat("/controller", pipelined), 1000), h_.NewSession(pipelined + 3)))
     ++pipelined;
   ApplyQueue();
   EXPECT_NEAR(used(), Admission::kReserveBytesMin * 5 / 6.0, 2000);
   for (size_t bytes = 1200; bytes < 5000; bytes += 200) {
-    for (int i = 0; i < pipelined; ++i) Queue(SetDataOp{absl::StrCat("/e", i), std::string(bytes, 'x')}, broker);
+    for (int i = 0; i < pipelined; ++i)
+      Queue(SetDataOp{absl::StrCat("/controller", i), std::string(bytes, 'x')}, broker);
     ApplyQueue();
   }
   EXPECT_NEAR(used(), Admission::kReserveBytesMin, 2000);
   EXPECT_TRUE(Queue(SetDataOp{"/long", "abcd"}, broker));
+}
+
+TEST_F(AdmissionTest, OtherGrpcClientsLeaveTheReserveToLocksAndBrokers) {  // L11
+  uint64_t connection = 1;
+  const auto new_session = [&](const std::string& address) {
+    return h_.Unary(CreateSessionOp{4000, 0, kPassword, ++connection, /*native=*/true, {{"ip", address}}})
+        .grant.session;
+  };
+  const auto ephemeral = [&](const std::string& prefix, size_t bytes) {
+    return CreateOp{absl::StrCat(prefix, connection), std::string(bytes, 'x'), CreateMode::kEphemeral};
+  };
+  const SessionId writer = new_session("10.0.0.9");
+  for (std::string data(200, 'x'); Queue(SetDataOp{"/long", data}, writer); data.append(200, 'x')) ApplyQueue();
+  ApplyQueue();
+  for (int host = 0; host < 10; ++host) {
+    for (const size_t bytes : {1800, 0}) {
+      while (Queue(ephemeral("/e", bytes), new_session(absl::StrCat("10.0.1.", host)))) ApplyQueue();
+      ApplyQueue();
+    }
+  }
+  EXPECT_LT(Size(), Admission::kReserveBytesMin / 3);
+  EXPECT_TRUE(Queue(ephemeral("/lock", 100), new_session("10.0.0.2")));
+  EXPECT_TRUE(Queue(ephemeral("/controller", 100), new_session("10.0.1.0")));
 }
 
 TEST_F(AdmissionTest, ManyLocksOfSomeSessionsLeaveRoomForTheFirstOfAnotherAndForQuotas) {  // L11
