@@ -307,6 +307,7 @@ def test_a_full_tree_still_has_room_for_locks_and_quotas(site, held):
         with Grpc(server.port) as client:
             request = {"id": 1, "sequence": 1, "create": {"path": "/lock/g-", "mode": "EPHEMERAL_SEQUENTIAL"}}
             assert client.session(request)[1][-1]["reply"].get("error") is None
+        health_names(site, "The largest subtree is /table,")
         site.synod("lock", "/locks/new", "--", "true")
         site.synod("quota", "set", "/table", "--count", "10", admin=True)
 

@@ -5,6 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "coordinator/base/health_summaries.h"
+#include "coordinator/base/printable.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/ensemble/broker_health.h"
 #include "coordinator/cli/ensemble/inspection_client.h"
@@ -14,11 +16,21 @@
 namespace synod::cli {
 namespace {
 
+// The overview is open to everybody, so it names no path. Without the right to scan, the advice stays as it is.
+void NameLargestSubtree(InspectionClient& client, v1::EnsembleHealth* health) {
+  const absl::StatusOr<v1::SubtreesReply> scan = client.Subtrees(v1::SUBTREE_ORDER_BYTES, 1);
+  if (!scan.ok() || scan->subtrees().empty()) return;
+  const v1::SubtreeSize& largest = scan->subtrees(0);
+  health->set_advice(absl::StrCat("The largest subtree", scan->complete() ? "" : " that was scanned", " is ",
+                                  Printable(largest.path()), ", with ", HumanBytes(largest.bytes()), " in ",
+                                  largest.znodes(), " znodes. ", health->advice()));
+}
+
 int CheckHealth(Environment& env) {
   const Interrupts interrupts;
   const std::unique_ptr<InspectionClient> client = InspectionClient::Create(env, &interrupts);
   if (client == nullptr) return kExitUsage;
-  const absl::StatusOr<v1::OverviewReply> overview = client->AwaitOverview();
+  absl::StatusOr<v1::OverviewReply> overview = client->AwaitOverview();
   if (interrupts.interrupted()) return env.Interrupted();
   if (!overview.ok()) {
     // Also after a refusal, whose usual exit code means a warning here.
@@ -29,6 +41,7 @@ int CheckHealth(Environment& env) {
   if (monitor == nullptr) return kExitUsage;
   absl::StatusOr<v1::ListLimitsReply> limits;
   if (HasLimitNotes(*overview)) limits = client->ListLimits();
+  if (overview->health().summary() == kTreeIsFullSummary) NameLargestSubtree(*client, overview->mutable_health());
   BrokerReports brokers = monitor->Read(overview->quorum(), [&] { return interrupts.interrupted(); });
   if (interrupts.interrupted()) return env.Interrupted();
   if (absl::string_view rest = brokers.status().message();

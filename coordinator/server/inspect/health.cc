@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
+#include "coordinator/base/health_summaries.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/server/inspect/ensemble_view.h"
 #include "coordinator/server/inspect/limits.h"
@@ -167,7 +168,7 @@ Finding CheckWrites(const EnsembleView& view) {
     return HealthOf("critical", "Writes that add data are refused, because too many voters are low on disk space.",
                     absl::StrCat("Free disk space on ", Named(low), ".", kSeeFullDisk));
   }
-  return HealthOf("critical", "Writes that add data are refused, because memory or disk space is low.",
+  return HealthOf("critical", kTreeIsFullSummary,
                   "Delete znodes that are not needed, or raise memoryLimitMb, and check the disks. See "
                   "docs/troubleshooting.md#the-memory-limit-is-near.");
 }
