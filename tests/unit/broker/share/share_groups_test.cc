@@ -10,6 +10,7 @@
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/group/share/share_group.h"
+#include "broker/share/idle_groups.h"
 #include "tests/unit/broker/transaction/transaction_cluster.h"
 
 namespace synod::broker::share {
@@ -35,8 +36,8 @@ class ShareCluster : public transaction::TransactionCluster {
     if (epoch == 0) request.subscribed_topic_names = std::vector<std::string>{"t"};
     return Ask(OwnerOf("g"), request, 1);
   }
-  std::string Configure(const std::string& key, const std::string& value) {
-    const protocol::IncrementalAlterConfigsRequest request{{{32, "g", {{key, 0, value}}}}};
+  std::string Configure(const std::string& key, const std::string& value, const std::string& group = "g") {
+    const protocol::IncrementalAlterConfigsRequest request{{{32, group, {{key, 0, value}}}}};
     const int16_t error = Ask(1, request, 1).responses.at(0).error_code;
     Run(absl::Milliseconds(50));
     return NameOfError(error);
@@ -231,6 +232,8 @@ TEST(ShareGroups, Q5ReadCommittedSkipsAbortedRecordsAndWaitsForOpenOnes) {
 TEST(ShareGroups, Q5AGroupWithoutWorkersPassesAbortedRecordsAndNoOthers) {
   ShareCluster c;
   EXPECT_EQ(c.Configure("share.isolation.level", "read_committed"), "NONE");
+  for (size_t i = 0; i < 2 * IdleGroups::kMaxVisits; ++i)  // these are visited first
+    ASSERT_EQ(c.Configure("share.isolation.level", "read_committed", absl::StrCat("other", i)), "NONE");
   EXPECT_EQ(c.Reset(0), "NONE");
   auto producer = c.NewProducer();
   const auto transact = [&](bool commit) {
