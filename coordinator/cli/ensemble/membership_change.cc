@@ -16,7 +16,7 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/interrupts.h"
 #include "coordinator/cli/json_output.h"
-#include "coordinator/cli/progress.h"
+#include "coordinator/cli/waiting.h"
 #include "coordinator/client/stream_loop.h"
 
 namespace synod::cli {
@@ -75,7 +75,7 @@ class MembershipCommand {
         if (outcome_unknown_ && !was_unknown) last_answer = now;
         if (!IsUnanswered(status) || now - last_answer > env_.settings.timeout) return status;
       }
-      if (!Pause()) return status;
+      if (!interrupts_.WaitFor(kMembershipPoll)) return status;
     }
   }
 
@@ -148,32 +148,30 @@ class MembershipCommand {
   }
 
   absl::Status AwaitRoles() {
-    absl::Duration last_progress = client::MonotonicNow();
     std::map<uint32_t, uint64_t> best_match;
-    for (;;) {
-      const std::vector<v1::MemberInfo> behind = Look();
-      const bool current = view_.membership().version() >= version_;
-      if (!change_.wait_for_roles || (current && behind.empty())) return absl::OkStatus();
-      behind_ = behind;
-      ShowProgress(behind);
-      const absl::Duration now = client::MonotonicNow();
-      for (const v1::MemberInfo& member : behind) {
-        uint64_t& best = best_match[member.server_id()];
-        if (member.match_index() > best) last_progress = now;
-        best = std::max(best, member.match_index());
-      }
-      if (now - last_progress > change_.patience) {
-        return absl::FailedPreconditionError(absl::StrCat(
-            "the change is committed, but ",
-            behind.empty() ? "no coordinator confirms it"
-                           : absl::StrCat("coordinator ", behind[0].server_id(), " is still ", behind[0].state()),
-            " after ", absl::FormatDuration(change_.patience), " without progress",
-            behind.empty()
-                ? "; see `synod ensemble members`"
-                : "; check its log, and correct a wrong address with `synod ensemble set-address`. " + HowToUndo()));
-      }
-      if (!Pause()) return absl::CancelledError("interrupted");
-    }
+    // Its text changes only with progress, which restarts the time limit.
+    const auto look = [&](const Interrupts&) -> std::string {
+      behind_ = Look();
+      if (!change_.wait_for_roles || (view_.membership().version() >= version_ && behind_.empty())) return "";
+      ShowProgress(behind_);
+      for (const v1::MemberInfo& member : behind_)
+        best_match[member.server_id()] = std::max(best_match[member.server_id()], member.match_index());
+      return "entries copied: " + absl::StrJoin(best_match, ", ", absl::PairFormatter("="));
+    };
+    const auto stalled = [&](const std::string&) {
+      const std::string after = " after " + absl::FormatDuration(change_.patience) + " without progress; ";
+      return absl::FailedPreconditionError(
+          "the change is committed, but " +
+          (behind_.empty()
+               ? "no coordinator confirms it" + after + "see `synod ensemble members`"
+               : absl::StrCat("coordinator ", behind_[0].server_id(), " is still ", behind_[0].state(), after,
+                              "check its log, and correct a wrong address with `synod ensemble set-address`. ",
+                              HowToUndo())));
+    };
+    Wait wait = {.limit = change_.patience, .overdue = stalled, .longest_pause = kMembershipPoll};
+    wait.first_told = absl::InfiniteDuration();  // ShowProgress tells it
+    wait.limit_is_for_each_obstacle = true;
+    return WaitUntilClear(env_, wait, look);
   }
 
   // A replaced server comes back first, so that the ensemble does not get smaller still.
@@ -231,11 +229,6 @@ class MembershipCommand {
   void Tell(const std::string& text) {
     if (progress_) progress_->Wipe();
     env_.Notice(text);
-  }
-
-  bool Pause() {
-    (void)interrupts_.WaitFor(kMembershipPoll);
-    return !interrupts_.interrupted();
   }
 
   std::string StateOf(uint32_t id) const {
