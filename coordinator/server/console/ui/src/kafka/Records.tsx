@@ -18,7 +18,8 @@ import { parseTime, TimeField } from "./time";
 
 const PAGE_RECORDS = 50;
 const LIVE_RECORDS = 200;
-const DEFAULT_SCAN_BYTES = 2 ** 30;
+const MIB = 2 ** 20; // the unit of `scan` in the page's address
+const DEFAULT_SCAN_BYTES = 1024 * MIB;
 
 interface Selection {
   name: string;
@@ -98,7 +99,7 @@ function Live(selection: Selection): JSX.Element {
 
 function StartForm({ partitions, onShow }: { partitions: number; onShow: () => void }): JSX.Element {
   const route = useRoute();
-  const { partition, offset, time, live, key, value, header, exact, scan_bytes: scan } = route.query;
+  const { partition, offset, time, live, key, value, header, exact, scan } = route.query;
   const unset = (key ?? value ?? header) === undefined ? "latest" : "oldest"; // a search reads forward
   const [start, setStart] = useState(live !== undefined ? "live" : offset === "0" ? "oldest" : offset !== undefined ? "offset" : time !== undefined ? "time" : unset);
   const [isolation, setIsolation] = useState(route.query.isolation ?? "");
@@ -116,7 +117,7 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
       isolation: isolation || null,
       offset: start === "oldest" ? 0 : field("offset"),
       time: typedTime === null ? null : await parseTime(typedTime),
-      scan_bytes: typedScan === null ? null : await parseScanLimit(typedScan),
+      scan: typedScan === null ? null : await parseScanLimit(typedScan) / MIB,
       live: start === "live" ? 1 : null,
       ...Object.fromEntries(["key", "value", "header", "exact", "after", "before"].map((name) => [name, field(name)])),
     }));
@@ -153,7 +154,7 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
             <label class="check"><input type="checkbox" name="exact" defaultChecked={exact !== undefined} /> Exact</label>
             <label>
               Scan at most{" "}
-              <input class="short" name="scan" spellcheck={false} placeholder={format.bytes(DEFAULT_SCAN_BYTES)} defaultValue={scan && format.bytes(Number(scan))} />
+              <input class="short" name="scan" spellcheck={false} placeholder={format.bytes(DEFAULT_SCAN_BYTES)} defaultValue={scan && format.bytes(Number(scan) * MIB)} />
             </label>
           </>
         )}
@@ -168,13 +169,13 @@ export function Records({ name, partitions }: { name: string; partitions: number
   const route = useRoute();
   const isolation = route.query.isolation === "read_uncommitted" ? "read_uncommitted" : undefined;
   const selection: Selection = { name, partition: numberOf(route.query.partition), isolation };
-  const { key, value, header, exact, offset, time, scan_bytes: scan, live } = route.query;
+  const { key, value, header, exact, offset, time, scan, live } = route.query;
   const query = { ...selection, offset: numberOf(offset), time_ms: numberOf(time) };
   // A view starts again when the form is sent, but not when its table is sorted.
   const [shows, setShows] = useState(0);
   const view = JSON.stringify([query, key, value, header, exact, scan, live]);
   const instance = `${String(shows)} ${view}`;
-  const limitBytes = Math.max(1, Math.floor(Number(scan)) || DEFAULT_SCAN_BYTES);
+  const limitBytes = Math.max(1, Math.floor(Number(scan) * MIB) || DEFAULT_SCAN_BYTES);
   return (
     <>
       <StartForm key={view} partitions={partitions} onShow={() => { setShows(shows + 1); }} />
