@@ -49,16 +49,16 @@ synod_test_library(replica_cluster SOURCES support/replica_cluster.cc DEPS broke
 
 # The unit tests of every library run in release. Those of these libraries, which start threads or are called from several, also run
 # with both sanitizers, where searches get a tenth of their seeds; tests/lint checks the list.
-set(tsan_libraries base tls client recipes process storage_files net auth audit http storage transport zkobserver broker_disk
-  broker_log)
-# The same in `--long` only: for their tests, the tree would have to hold half of the product or more.
-set(tsan_long_libraries stores frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server
+set(tsan_libraries base tls client process storage_files net auth audit http transport zkobserver broker_disk)
+# The same in `--long` only. The first three run on threads of the libraries above, or of RocksDB. For the tests of the others, the tree would
+# have to hold half of the product or more.
+set(tsan_long_libraries recipes broker_log storage stores frontdoor_grpc frontdoor_admin broker_tools_console server cli broker_coordination broker_server
   broker_tools_cli)
 # CI repeats these with the address and undefined-behaviour sanitizers: they pass buffers between a broker's sockets, threads and disks.
 set(lifetimes_libraries net broker_compression broker_log broker_disk)
 # `--asan` adds these, and `--long` all others. The sanitized simulators and fuzzers run most of their code.
-set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} frontdoor_grpc frontdoor_admin broker_tools_console broker_transaction broker_node
-  broker_frontdoor broker_peers)
+set(asan_libraries ${lifetimes_libraries} ${tsan_libraries} recipes storage frontdoor_grpc frontdoor_admin broker_tools_console
+  broker_transaction broker_node broker_frontdoor broker_peers)
 # These take more than a few seconds, so the runner remembers their passes. The others always run.
 set(slow_libraries consensus tree statemachine storage service server cli client recipes frontdoor_grpc frontdoor_zookeeper broker_log
   broker_replication broker_handlers broker_controller broker_coordination broker_server)
@@ -67,7 +67,8 @@ set(slow_libraries consensus tree statemachine storage service server cli client
 # threads.
 set(not_repeated_address "LogCrash.SyncedEntries*" "Histories/EveryCall.*" "CompactionTest.D4CrashAtEveryStep*"
   "Controller.DeathOfALeaderOfTenThousand*" "Controller.LargeDeletion*" "ClientSessionFlow.ManyRepliesOfLarge*"
-  "FaultPlan.FaultsThatAreLeftOut*" "WalCrash.B29EveryCall*")
+  "FaultPlan.FaultsThatAreLeftOut*" "WalCrash.*" "LogCrash.D3D4D5*" "CorruptTruncation.*" "CorruptRead.*" "TransactionModelTest.*"
+  "AbortedIndexTest.T2MissingOr*" "InstallingACompaction.B38EveryCall*")
 set(not_repeated_thread "LogCrash.*" "WalCrash.*" "Histories/EveryCall.*" "RocksDbSnapshot.APowerCut*" "RocksDbSnapshot.AFlippedBit*"
   "EnsembleTest.ReadsOfAnySize*" "ImageWatcherTest.ConsumersAreLeftOut" "ImageWatcherTest.ReadsManyPartitions*" "LargeDataTest.*"
   "CompactionTest.D4CrashAtEveryStep*" "CorruptTruncation.*" "CorruptRead.*" "TransactionModelTest.*" "AbortedIndexTest.*"

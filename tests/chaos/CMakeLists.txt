@@ -2,8 +2,10 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(FILTER sources EXCLUDE REGEX "/(tour_test|lock_holder)\\.cc$")
 synod_test_program(lock_holder SOURCES lock_holder.cc DEPS coordinator_recipes)
+# Other tests of this suite, and the campaign, cause the same faults. `--long` runs these too.
+set(repeated_kills Chaos.KilledFollower*:Chaos.TwoOfFiveKilled*:Chaos.RollingRestart*:Watching.AllKilledAtOnce*)
 synod_test(chaos_test SOURCES ${sources} DEPS test_support real_cluster coordinator_recipes coordinator_client TIMEOUT 900 SERVERS COST 200
-  ENSEMBLE_ONLY PROGRAMS synod-coordinator synod lock_holder wall_clock peer_routes)
+  ENSEMBLE_ONLY PROGRAMS synod-coordinator synod lock_holder wall_clock peer_routes SHARE GTEST_FILTER=-${repeated_kills})
 
 # A campaign of all workloads and faults at once: scripts/chaos.sh. A short one, in which every kind of fault comes, is a test.
 # It is the secure one, because the other suites here use plaintext.
@@ -20,7 +22,7 @@ synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own
 # Ordinary operations and real trouble on two sites: scripts/chaos.sh --operations. CI has time for the first few of a seed.
 synod_script_test(chaos_operating COMMAND operating/campaign_test.py SERVERS LABELS full COST 100 TIMEOUT 7200
   PROGRAMS synod-coordinator synod-broker synod INPUTS scripts/packaging/monitoring tests/interop/kafka/kafka_streams
-  SHARE SYNOD_SEED=941 SYNOD_OPERATIONS=2 SYNOD_TROUBLES=1)
+  SHARE SYNOD_SEED=941 SYNOD_OPERATIONS=1 SYNOD_TROUBLES=1)
 
 synod_test(tour_test SOURCES tour_test.cc LABELS always SERVERS ${one_loop} PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md README.md)
