@@ -21,11 +21,11 @@ constexpr int64_t kReserveLongerBytes = 256;
 constexpr int64_t kReserveEphemeralBytes = 2048;
 constexpr size_t kReserveEphemeralsOfSession = 4;
 constexpr size_t kReserveLocksOfSession = 64;
-// Below any chroot. Without these a partition whose replicas have crashed gets no leader, or a loss goes unreported.
+// Without these a partition whose replicas have crashed gets no leader, or a loss goes unreported.
 constexpr std::array<std::string_view, 6> kRecoveryRoots = {"/synod/reports",    "/synod/recovery",
                                                             "/synod/losses",     "/synod/marks",
                                                             "/synod/quarantine", "/admin/preferred_replica_election"};
-// Below any chroot. Only the znodes of brokers get their parts of the reserve, or any gRPC client could use those up.
+// Only the znodes of brokers get their parts of the reserve, or any gRPC client could use those up.
 constexpr std::array<std::string_view, 7> kBrokerRoots = {
     "/brokers/", "/controller", "/synod/", "/consumers/", "/config/", "/admin/", "/latest_producer_id_block"};
 
@@ -42,13 +42,21 @@ int64_t ZnodeBytes(std::string_view path, int64_t length) {
   return kZnodeOverheadBytes + static_cast<int64_t>(path.size() - (path.rfind('/') + 1)) + length;
 }
 
-bool HasAnyOf(std::string_view path, std::span<const std::string_view> roots) {
-  return std::ranges::any_of(roots, [path](std::string_view root) { return path.contains(root); });
+// Whether the path continues with one of `roots` after the chroot of some brokers, which /brokers/ids identifies.
+bool IsOfBrokers(const State& state, std::string_view path, std::span<const std::string_view> roots) {
+  tree::Stat stat;
+  for (size_t slash = 0; slash != std::string_view::npos; slash = path.find('/', slash + 1)) {
+    if (std::ranges::none_of(roots, [&](std::string_view root) { return path.substr(slash).starts_with(root); }))
+      continue;
+    const std::string ids = std::string(path.substr(0, slash)) + "/brokers/ids";
+    if (state.tree->Exists(access::Caller::Unrestricted(), ids, &stat) == tree::Error::kOk) return true;
+  }
+  return false;
 }
 
-ReserveClaim ClaimOfPath(std::string_view path, int64_t bytes) {
+ReserveClaim ClaimOfPath(const State& state, std::string_view path, int64_t bytes) {
   if (IsAtOrBelow(path, kQuotaRoot) && bytes <= kReserveEphemeralBytes) return ReserveClaim::kQuotas;
-  return HasAnyOf(path, kRecoveryRoots) ? ReserveClaim::kRecovery : ReserveClaim::kNone;
+  return IsOfBrokers(state, path, kRecoveryRoots) ? ReserveClaim::kRecovery : ReserveClaim::kNone;
 }
 
 // With its slash. Any bytes will do.
@@ -162,9 +170,10 @@ class GrowthWalk {
     const std::optional<int64_t> shortest = Find(path).shortest;
     if (!shortest) fails_ = true;
     const int64_t bytes = length - shortest.value_or(length);
-    ReserveClaim claim = ClaimOfPath(path, bytes);
+    ReserveClaim claim = ClaimOfPath(state_, path, bytes);
     if (bytes <= kReserveLongerBytes && native())
-      claim = std::min(claim, HasAnyOf(path, kBrokerRoots) ? ReserveClaim::kLongerData : ReserveClaim::kLockExtras);
+      claim = std::min(claim,
+                       IsOfBrokers(state_, path, kBrokerRoots) ? ReserveClaim::kLongerData : ReserveClaim::kLockExtras);
     Grow(bytes, claim);
     Write(path, length);
   }
@@ -198,7 +207,7 @@ class GrowthWalk {
   bool native() const { return session_ != nullptr && session_->native(); }
 
   ReserveClaim ClaimOfNew(const CreateOp& op, int64_t bytes) {
-    const ReserveClaim of_path = IsSequential(op.mode) ? ReserveClaim::kNone : ClaimOfPath(op.path, bytes);
+    const ReserveClaim of_path = IsSequential(op.mode) ? ReserveClaim::kNone : ClaimOfPath(state_, op.path, bytes);
     if (bytes > kReserveEphemeralBytes) return of_path;
     const size_t held = state_.tree->EphemeralCount(command_.session) + pending_.EphemeralsOf(command_.session) +
                         bound_->ephemeral_owners.size();
@@ -207,7 +216,7 @@ class GrowthWalk {
     if (!IsEphemeral(op.mode)) return of_path;
     if (held < kReserveLocksOfSession) bound_->ephemeral_owners.push_back(command_.session);
     if (held < kReserveEphemeralsOfSession) {
-      const bool of_broker = native() && !IsSequential(op.mode) && HasAnyOf(op.path, kBrokerRoots);
+      const bool of_broker = native() && !IsSequential(op.mode) && IsOfBrokers(state_, op.path, kBrokerRoots);
       return of_broker ? ReserveClaim::kEphemerals : ReserveClaim::kLocks;
     }
     return held < kReserveLocksOfSession ? std::min(of_path, ReserveClaim::kLockExtras) : of_path;

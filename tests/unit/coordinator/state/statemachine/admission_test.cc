@@ -163,6 +163,7 @@ TEST_F(AdmissionTest, NoAdmittedWriteAddsDataWhateverIsQueuedAheadOfIt) {  // L1
 }
 
 TEST_F(AdmissionTest, AReserveServesTheSmallWritesOfBrokersUntilItIsUsedUp) {  // L11
+  for (const char* path : {"/brokers", "/brokers/ids"}) h_.Unary(CreateOp{path});
   const SessionId broker = h_.NewSession();
   const SessionId zookeeper_client = h_.Unary(CreateSessionOp{4000, 0, kPassword, 2, /*native=*/false}).grant.session;
   const auto ephemeral = [](std::string path, size_t bytes) {
@@ -212,21 +213,24 @@ TEST_F(AdmissionTest, OtherGrpcClientsLeaveTheReserveToLocksAndBrokers) {  // L1
   const auto ephemeral = [&](const std::string& prefix, size_t bytes) {
     return CreateOp{absl::StrCat(prefix, connection), std::string(bytes, 'x'), CreateMode::kEphemeral};
   };
+  for (const char* path : {"/kafka", "/kafka/brokers", "/kafka/brokers/ids", "/d/config", "/d/config/a"})
+    h_.Unary(CreateOp{path});
   const SessionId writer = new_session("10.0.0.9");
-  for (std::string data(200, 'x'); Queue(SetDataOp{"/long", data}, writer); data.append(200, 'x')) ApplyQueue();
+  for (std::string data(200, 'x'); Queue(SetDataOp{"/d/config/a", data}, writer); data.append(200, 'x')) ApplyQueue();
   ApplyQueue();
   for (int host = 0; host < 10; ++host) {
     for (const size_t bytes : {1800, 0}) {
-      while (Queue(ephemeral("/e", bytes), new_session(absl::StrCat("10.0.1.", host)))) ApplyQueue();
+      while (Queue(ephemeral("/d/config/e", bytes), new_session(absl::StrCat("10.0.1.", host)))) ApplyQueue();
       ApplyQueue();
     }
   }
   EXPECT_LT(Size(), Admission::kReserveBytesMin / 3);
   EXPECT_TRUE(Queue(ephemeral("/lock", 100), new_session("10.0.0.2")));
-  EXPECT_TRUE(Queue(ephemeral("/controller", 100), new_session("10.0.1.0")));
+  EXPECT_TRUE(Queue(ephemeral("/kafka/controller", 100), new_session("10.0.1.0")));
 }
 
 TEST_F(AdmissionTest, ManyLocksOfSomeSessionsLeaveRoomForTheFirstOfAnotherAndForQuotas) {  // L11
+  for (const char* path : {"/brokers", "/brokers/ids"}) h_.Unary(CreateOp{path});
   auto new_session = [this, connection = uint64_t{1}]() mutable {
     ++connection;
     const access::IdentitySet address = {{"ip", "10.0.1." + std::to_string(connection)}};
