@@ -22,16 +22,18 @@ absl::StatusOr<std::string> ReadSmallFile(const std::string& path, size_t bytes_
   return absl::NotFoundError(std::generic_category().message(errno));
 }
 
-absl::StatusOr<std::string> ReadFirstLine(const std::string& path) {
+absl::StatusOr<std::string> ReadFirstLine(const std::string& path, bool alone) {
   const absl::StatusOr<std::string> bytes = ReadSmallFile(path);
   if (!bytes.ok()) return absl::NotFoundError(absl::StrCat("cannot open the file: ", bytes.status().message()));
-  SYNOD_ASSIGN_OR_RETURN(std::string_view line, SkipByteOrderMark(*bytes));
-  line = line.substr(0, line.find('\n'));
-  return std::string(line.substr(0, line.size() - (line.ends_with('\r') ? 1 : 0)));
+  SYNOD_ASSIGN_OR_RETURN(std::string_view text, SkipByteOrderMark(*bytes));
+  if (!alone) text = text.substr(0, text.find('\n'));
+  text = text.substr(0, text.find_last_not_of("\r\n") + 1);
+  if (!alone || text.find_first_of(std::string_view("\r\n\0", 3)) == std::string_view::npos) return std::string(text);
+  return absl::InvalidArgumentError("the file must contain one line of text");
 }
 
-absl::StatusOr<std::string> ReadCredentialFile(const std::string& path) {
-  SYNOD_ASSIGN_OR_RETURN(std::string line, ReadFirstLine(path));
+absl::StatusOr<std::string> ReadCredentialFile(const std::string& path, bool alone) {
+  SYNOD_ASSIGN_OR_RETURN(std::string line, ReadFirstLine(path, alone));
   if (line.starts_with("digest:") && line.find(':') != line.rfind(':')) line.erase(0, line.find(':') + 1);
   if (const size_t colon = line.find(':'); colon > 0 && colon != std::string::npos && colon + 1 < line.size())
     return line;

@@ -33,8 +33,8 @@ class AuthFileTest : public ::testing::Test {
 };
 
 TEST_F(AuthFileTest, OneLineIsTakenAsItWasTyped) {
-  for (const char* content :
-       {"kafka:a b:c ", "kafka:a b:c \n", "\xef\xbb\xbfkafka:a b:c \r\n", "digest:kafka:a b:c "}) {
+  for (const char* content : {"kafka:a b:c ", "kafka:a b:c \n", "\xef\xbb\xbfkafka:a b:c \r\n", "digest:kafka:a b:c ",
+                              "kafka:a b:c \r\r\n"}) {
     const absl::StatusOr<BrokerConfig> config = Load(content);
     ASSERT_TRUE(config.ok()) << config.status();
     EXPECT_EQ(config->ensemble_digest.Reveal(), "kafka:a b:c ");
@@ -43,7 +43,8 @@ TEST_F(AuthFileTest, OneLineIsTakenAsItWasTyped) {
 }
 
 TEST_F(AuthFileTest, ErrorsNameTheKeyAndNeverTheContent) {
-  for (const char* content : {"", "hunter2", ":hunter2", "hunter2:", "a:hunter2\nb:hunter2", "\xff\xfek:hunter2"}) {
+  for (const char* content : {"", "hunter2", ":hunter2", "hunter2:", "a:hunter2\nb:hunter2", "a:hunter2\rb:hunter2",
+                              "hunter2:\r\r\n", "\xff\xfek:hunter2"}) {
     EXPECT_THAT(std::string(Load(content).status().message()),
                 AllOf(HasSubstr("synod.zookeeper.auth.file=" + path_), Not(HasSubstr("hunter2"))));
   }
