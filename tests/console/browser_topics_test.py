@@ -246,7 +246,7 @@ def a_search_stops_at_its_limits_and_continues(state):
     produce(state, "payments", ["x" * 600_000 + f" end {number}" for number in range(6)], partition=1)
     browser.open(state.server, "/ui/topic", name="payments", tab="records", partition=1, offset=0, value="end 5", scan=1)
     browser.see("Stopped at a limit: 0 found")
-    for typed, shown in (("lots", "is not a size; give bytes"), ("-1", "is not a size above 0"), ("1M", "Stopped at a limit: 0 found"),
+    for typed, shown in (("lots", "“lots” is not a size"), ("-1", "“-1” is not a size above 0"), ("1M", "Stopped at a limit: 0 found"),
                          ("1.5 GiB", "Finished: 1 found"), ("4096", "Stopped at a limit: 0 found")):
         browser.fill("Scan at most", typed, Keys.ENTER)
         browser.see(shown)

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { Advice } from "../components/Health";
 import { Badge, Card } from "../components/Layout";
 import { ErrorNotice, Loaded } from "../components/Loaded";
-import { toApiError, type ApiError, type QueryOf, type Schemas } from "../lib/api";
+import { ApiError, toApiError, type QueryOf, type Schemas } from "../lib/api";
 import * as format from "../lib/format";
 import { usePoll } from "../lib/poll";
 import { navigate, useRoute } from "../lib/router";
@@ -33,7 +33,12 @@ function numberOf(text: string | undefined): number | undefined {
 
 /** Reads a size with the parser of `synod`. Rejects with an ApiError. */
 async function parseScanLimit(typed: string): Promise<number> {
-  const bytes = Math.ceil(Number(await withoutUnit("scan.bytes", typed)));
+  const plain = await withoutUnit("scan.bytes", typed).catch((error: unknown) => {
+    // The server's message would name a setting.
+    if (error instanceof ApiError && error.code === "BadArguments") return "0";
+    throw error;
+  });
+  const bytes = Math.ceil(Number(plain));
   if (!(bytes > 0)) throw invalid(`“${typed}” is not a size above 0; write one such as 500M or 10GB.`);
   return bytes;
 }
@@ -154,7 +159,7 @@ function StartForm({ partitions, onShow }: { partitions: number; onShow: () => v
             <label class="check"><input type="checkbox" name="exact" defaultChecked={exact !== undefined} /> Exact</label>
             <label>
               Scan at most{" "}
-              <input class="short" name="scan" spellcheck={false} placeholder={format.bytes(DEFAULT_SCAN_BYTES)} defaultValue={scan && format.bytes(Number(scan) * MIB)} />
+              <input size={12} name="scan" spellcheck={false} placeholder={format.bytes(DEFAULT_SCAN_BYTES)} defaultValue={scan && `${scan} MiB`} />
             </label>
           </>
         )}
