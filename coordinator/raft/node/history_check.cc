@@ -63,13 +63,18 @@ void HistoryCheck::OnSnapshotLoaded(consensus::LogEnd end, ServerId sender) {
   applied_.index = end.index;
   awaits_commands_ = true;
   NoteCommitted(end.index, end.term);
+  if (!peers_.contains(sender)) return;
+  AdoptMarks(sender, end.index);
+  ReportToAll();
+}
+
+// Only the sender's marks describe the entries that are skipped. Another peer may have another history.
+void HistoryCheck::AdoptMarks(ServerId sender, LogIndex until) {
   const auto source = peers_.find(sender);
   if (source == peers_.end()) return;
-  // Only the sender's marks describe the entries that were skipped. Another peer may have another history.
   for (const HistoryMark& mark : source->second.report.marks) {
-    if (mark.index <= end.index) Mark(mark);
+    if (mark.index <= until) Mark(mark);
   }
-  ReportToAll();
 }
 
 void HistoryCheck::OnApplied(const consensus::Entry& entry) {

@@ -32,6 +32,8 @@ class HistoryCheck {
 
   // The state was loaded from a snapshot that ends at `end`: of `sender`, or this server's own if that is 0.
   void OnSnapshotLoaded(consensus::LogEnd end, ServerId sender);
+  // For a snapshot of `sender` that ends at `until`, and is about to become durable.
+  void AdoptMarks(ServerId sender, LogIndex until);
   void OnApplied(const consensus::Entry& entry);
   // Notes the commit index, and repeats the report to the peers that have diverged.
   void Tick(const consensus::Core& core, absl::Duration now);

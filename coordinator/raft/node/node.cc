@@ -57,7 +57,7 @@ Node::Node(const NodeConfig& config, NodeDependencies dependencies, NodeStart st
                },
                [this](absl::Status status) { Fatal(std::move(status)); }}),
       receiver_({deps_.loop, deps_.worker, deps_.snapshots, deps_.state_machine, deps_.transport,
-                 [this](LogIndex index) { return MayGoLive(index); },
+                 [this](LogIndex index) { return PrepareInstall(index); },
                  [this](const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state) {
                    OnInstalled(meta, std::move(state));
                  },

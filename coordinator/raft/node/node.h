@@ -246,7 +246,7 @@ class Node final : public interfaces::TransportListener {
   void SendSnapshot(ServerId peer);
   void OnSnapshotDurable();  // an own one, or one that was received
   void CompactLog(const interfaces::SnapshotMeta& snapshot);
-  SnapshotReceiver::Dependencies::Go MayGoLive(LogIndex index) const;
+  SnapshotReceiver::Dependencies::Go PrepareInstall(LogIndex index);
   void OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state);
 
   // Messages.

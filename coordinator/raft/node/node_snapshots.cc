@@ -15,8 +15,11 @@ void Node::TakeSnapshot(absl::AnyInvocable<void(absl::StatusOr<uint64_t>)> done)
     return done(absl::UnavailableError("this server is catching up from a snapshot; try again later"));
   if (scheduler_.running() || receiver_.finishing())
     return done(absl::UnavailableError("a snapshot is already being written; try again later"));
-  SaveHistory(/*retry=*/false);
-  scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
+  if (SaveHistory(/*retry=*/false))
+    return scheduler_.Start(core_->ConfigurationAt(deps_.state_machine->applied_index()), std::move(done));
+  // The worker runs its tasks in order, so this one follows the save.
+  auto again = scope_.Bind([this, done = std::move(done)]() mutable { TakeSnapshot(std::move(done)); });
+  deps_.worker->Post([loop = deps_.loop, again = std::move(again)]() mutable { loop->Post(std::move(again)); });
 }
 
 void Node::SendSnapshot(ServerId peer) {
@@ -55,10 +58,14 @@ void Node::CompactLog(const interfaces::SnapshotMeta& snapshot) {
   if (first->value() > 1) core_->Compacted(*first - 1);
 }
 
-SnapshotReceiver::Dependencies::Go Node::MayGoLive(LogIndex index) const {
+SnapshotReceiver::Dependencies::Go Node::PrepareInstall(LogIndex index) {
   using Go = SnapshotReceiver::Dependencies::Go;
   if (index <= deps_.state_machine->applied_index() || history_->Diverged(receiver_.sender())) return Go::kNever;
-  return scheduler_.running() ? Go::kNotNow : Go::kYes;
+  if (scheduler_.running()) return Go::kNotNow;
+  // The worker saves them before it makes the snapshot durable.
+  history_->AdoptMarks(receiver_.sender(), index);
+  SaveHistory(/*retry=*/true);
+  return Go::kYes;
 }
 
 void Node::OnInstalled(const interfaces::SnapshotMeta& meta, std::unique_ptr<interfaces::StateLoader> state) {

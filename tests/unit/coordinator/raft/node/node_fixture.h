@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -41,6 +42,7 @@ class NodeTest : public ::testing::Test {
     deps.state_machine = &state_;
     deps.observer = &observer_;
     deps.save_founding = [](EnsembleId, const consensus::Configuration&) { return absl::OkStatus(); };
+    deps.save_history = save_history_;
     deps.make_raise_version = [](uint32_t version) { return "raise " + std::to_string(version); };
     deps.release_reserve = [this] { return reserves_released_++ == 0; };
     deps.fatal = [](absl::Status status) { FAIL() << status; };
@@ -129,6 +131,7 @@ class NodeTest : public ::testing::Test {
   ToyState state_;
   Observer observer_;
   int reserves_released_ = 0;
+  std::function<absl::Status(const std::string&)> save_history_;  // for the next Start
   std::unique_ptr<Node> node_;
 };
 

@@ -188,6 +188,41 @@ TEST_F(NodeTest, D7ASnapshotKeepsTheLogForAConnectedFollowerThatIsBehind) {
   EXPECT_EQ(log_.kept_from, LogIndex(1));
 }
 
+// D15: a restart does not replay the entries of a snapshot, so it cannot mark them again.
+class SavedMarksTest : public NodeTest {
+ protected:
+  SavedMarksTest() {
+    save_history_ = [this](const std::string& file) {
+      saved_ = interfaces::HistoryReport::Decode(file)->marks;
+      return absl::OkStatus();
+    };
+    Start({});
+    Up(2);
+  }
+  std::vector<interfaces::HistoryMark> saved_;
+};
+
+TEST_F(SavedMarksTest, ARequestedSnapshotWaitsForThem) {
+  Lead();
+  node_->TakeSnapshot([](const absl::StatusOr<uint64_t>& records) { EXPECT_TRUE(records.ok()); });
+  while (snapshots_.writes.empty() && executor_.now() < absl::Minutes(1)) executor_.RunOne();
+  ASSERT_EQ(snapshots_.writes.size(), 1u);
+  EXPECT_FALSE(saved_.empty());
+  snapshots_.writes[0](absl::OkStatus());
+}
+
+TEST_F(SavedMarksTest, ThoseOfItsSenderPrecedeAnInstalledSnapshot) {
+  const interfaces::HistoryMark covered{LogIndex(1), Term(1), 7}, later{LogIndex(9), Term(2), 8};
+  Say(2, interfaces::HistoryReport{.marks = {covered, later}});
+  std::vector<interfaces::HistoryMark> saved_before;
+  snapshots_.while_finishing = [&] {
+    saved_before = saved_;
+    return absl::OkStatus();
+  };
+  SaySnapshot(LogIndex(5));
+  EXPECT_EQ(saved_before, std::vector{covered});
+}
+
 // D7, R18 (etcd#18055)
 TEST_F(NodeTest, ASnapshotAskedForWhileOneIsWrittenIsRefusedAndHarmsNeither) {
   Up(2);
