@@ -86,7 +86,9 @@ def retention_overtakes_the_backup(campaign):
     site.stop_backup("topic")
     expire(site, name)
     site.start_backup("topic")
-    yield site, f"backup-gap \\({name}"
+    # Health names only the latest loss, and records of `events` expire too if the backup is away for long.
+    yield site, "not acknowledged.* backup-gap \\("
+    wait(lambda: any(loss["kind"] == "backup-gap" and name in str(loss) for loss in site.rows("loss", "list")), f"{name} is listed")
     site.delete(name)
 
 
