@@ -497,5 +497,4 @@ void AddBackupWarning(const backup_records::Warning& warning, v1::OverviewReply*
                ? HealthOf("warning", warning.summary + " " + health.summary(), warning.advice)
                : HealthOf("warning", health.summary() + " " + warning.summary, health.advice() + " " + warning.advice);
 }
-
 }  // namespace synod::inspect
