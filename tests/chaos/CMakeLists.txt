@@ -20,7 +20,8 @@ synod_script_test(chaos_campaign COMMAND ${PROJECT_SOURCE_DIR}/tests/support/own
   --brokers --secure --faults all SERIAL LABELS disk PROGRAMS synod-chaos synod-coordinator synod-broker synod wall_clock peer_routes slow_sync)
 
 # Ordinary operations and real trouble on two sites: scripts/chaos.sh --operations. CI has time for the first few of a seed.
-synod_script_test(chaos_operating COMMAND operating/campaign_test.py SERVERS LABELS full COST 100 TIMEOUT 7200
+# Its twelve servers need more than one processor. If other suites starve them, brokers lose their sessions, and the alarms are true.
+synod_script_test(chaos_operating COMMAND operating/campaign_test.py SERIAL LABELS full TIMEOUT 7200
   PROGRAMS synod-coordinator synod-broker synod INPUTS scripts/packaging/monitoring tests/interop/kafka/kafka_streams
   SHARE SYNOD_SEED=941 SYNOD_OPERATIONS=1 SYNOD_TROUBLES=1)
 
