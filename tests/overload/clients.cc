@@ -53,8 +53,10 @@ void Clients::For(double seconds) {
 void Clients::Turn() {
   loop_.Poll(loop_.now() + kNanosecondsPerMillisecond);
   if (loop_.now() >= next_look_) {
-    // What has come and was not read is no silence of a server.
-    while (loop_.Poll(0) > 0 && loop_.now() < next_look_ + kLookEvery) {
+    // What has come and was not read is no silence of a server. Every socket gets its turn, however long that takes:
+    // otherwise a busy machine opens connections faster than it sends their connect requests, and never recovers.
+    for (size_t served = 0, ready = 1; ready > 0 && served < count(); served += ready) {
+      ready = static_cast<size_t>(loop_.Poll(0));
     }
     Look(loop_.now());
   }

@@ -243,8 +243,8 @@ def fifty_thousand_sessions_come_back_after_a_killed_leader(world):
             crowd.say("scatter")
         back = max(crowd.line()["seconds"] for crowd in crowds)
         tell(f"{processes * each} sessions opened in {opened:.1f} s, were back {back:.1f} s after the leader was killed; {memory.most} MB at most")
-        # Whoever measures looks at the figure above; here other tests may have the processors too.
-        check(back < 2 * NORMAL_SECONDS, f"all sessions were back only after {back} s")
+        # Opening the sessions is about the same work, so it shows how slow this machine is.
+        check(back < 2 * max(NORMAL_SECONDS, opened), f"all sessions were back only after {back} s")
         check_memory(memory)
         nobody_expired(servers, processes * each)
         servers.start(leader)
