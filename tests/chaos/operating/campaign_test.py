@@ -81,6 +81,18 @@ class Campaign:
         except AssertionError:
             pytest.fail(f"the health of {site.name} does not match {pattern!r}: {said[-1]}")
 
+    def wait_for_good_backups(self, site):
+        """The list shows the last attempt, and an attempt fails whenever a broker has just lost contact with the ensemble."""
+        rows = []
+
+        def both_are_ok():
+            rows[:] = site.rows("backups", "list")
+            return sorted((row["kind"], row["state"]) for row in rows) == [("ensemble", "ok"), ("topics", "ok")]
+        try:
+            eventually(both_are_ok, "both backups are ok", 60)
+        except AssertionError:
+            pytest.fail(f"the backups of {site.name} do not succeed: {rows}")
+
     def check_no_alarm(self):
         ended = time.time()
         self.applications.check_progress()
@@ -88,7 +100,7 @@ class Campaign:
         for site in self.sites.both:
             self.wait_for_health(site, "Health: ok(?!.*(given up|fault))", 60)
             assert site.rows("loss", "list") == [], site.name
-            assert sorted((row["kind"], row["state"]) for row in site.rows("backups", "list")) == [("ensemble", "ok"), ("topics", "ok")]
+            self.wait_for_good_backups(site)
         wait(lambda: self.prometheus.has_judged(ended), "Prometheus has seen the result")
         try:
             eventually(lambda: not self.prometheus.pending(), "no alert is pending", 60)
