@@ -24,6 +24,7 @@ from tests.compatibility.web_api import BASE_PORT, GROUP, SETTINGS, TOPIC
 SINCE = (0, 2)
 PREFIX = "/api/v1"
 IDLE_GROUP = "without-members"
+ACL = f"resource_type=Topic&name={TOPIC}&principal=User:reader&permission=Allow&operation=Read&host=*"
 # One request for each operation, in the order in which they are sent. {session} owns /console/lock and watches /console; it differs in
 # each round. {start_ms} is the start of the open transaction `aborted`.
 REQUESTS = f"""
@@ -66,10 +67,15 @@ GET /group?name={urllib.parse.quote(share_group.GROUP)}
 POST /group/offsets?name={IDLE_GROUP}
 GET /traffic
 GET /transactions
+POST /acls?{ACL}
 GET /acls
+DELETE /acls?{ACL}
 GET /users
 GET /quotas
 GET /setting/value?name=retention.ms&value=7d
+GET /time?text=2h%20ago
+GET /schemas
+GET /schema?subject={TOPIC}-value
 GET /links
 GET /link?name={link.LINK}
 GET /link?name={link.LINK}&topic={link.FOLLOWING}
@@ -217,9 +223,16 @@ def _observe(cluster, wanted):
         time.sleep(0.5)
 
 
-def record(cluster):
+def check_complete(cluster, found):
+    """`found` is the result of `observe`."""
     equal(set(_described(cluster)) - {request.split("?")[0] for request in REQUESTS}, set(), "operations that REQUESTS lacks")
+    equal({request.split("?")[0] for request in REQUESTS} - {entry[:-4] for entry in found if re.fullmatch(r"\S+ \S+ 2\d\d", entry)},
+          set(), "operations that never succeeded")
+
+
+def record(cluster):
     found = observe(cluster, set(FILLED))
+    check_complete(cluster, found)
     equal(set(FILLED) - found, set(), "entries that the release does not show")
     equal({entry for entry in found if re.fullmatch(r"\S+ \S+ [^2]\d\d", entry)}, {"GET /znode 404"}, "requests that failed")
     return {entry for entry in found if not entry.startswith(INCIDENTAL)}

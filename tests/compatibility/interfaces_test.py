@@ -140,6 +140,7 @@ def check_api(report, directory, cluster):
     observed = console_api.observe(cluster, {entry for release in chosen for entry in stored_lists.read(release, "api")})
     for release in chosen:
         report.run(f"{release.name}: api", require, release, "api", observed)
+    report.run("every operation can be recorded", console_api.check_complete, cluster, observed)
     gone = ["GET /gone 200", "GET /znode parameter gone", "GET /znode 200 stat.gone", "GET /znode 200 stat.version string"]
     report.run("removed api entries are noticed", notices, directory, chosen[-1], "api", gone, lambda _: observed)
 

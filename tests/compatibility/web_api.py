@@ -10,6 +10,7 @@ from tests.compatibility.harness import TIMEOUT, Cluster, equal, eventually, fou
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.kafka_members import LASTING_MEMBERS, Member, Producer
 from tests.compatibility.stored_znodes import SUPER, digest, synod
+from tests.console.schema_registry import LOGIN, Registry
 
 BASE_PORT = 12600
 TOPIC, GROUP = "sample", "group"
@@ -19,12 +20,30 @@ LIMIT = ("digest:limited", "--ephemerals", 1)
 
 
 @contextlib.contextmanager
+def _registry(settings):
+    """Writes the settings of a schema registry in which TOPIC has a schema, and yields their path."""
+    with Registry() as registry:
+        registry.prefix(f"{TOPIC}-value", {"type": "string"})
+        settings.write_text(f"schema.registry.url={registry.url}\nbasic.auth.user.info={LOGIN}\n")
+        yield settings
+
+
+@contextlib.contextmanager
+def _cluster(directory, registry):
+    cluster = Cluster(directory, BASE_PORT, brokers=1, settings={**SETTINGS, "admin.console.schemaRegistry": registry},
+                      broker_settings={"group.initial.rebalance.delay.ms": 0, **LASTING_MEMBERS, **share_group.LASTING_MEMBERS,
+                                       "synod.link.sync.interval.ms": 200, "super.users": "User:ANONYMOUS",
+                                       "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"})
+    try:
+        yield cluster
+    finally:
+        cluster.down()
+
+
+@contextlib.contextmanager
 def loaded_cluster(directory):
     """Some metrics appear with the first request, partition, group, transaction or limit."""
-    cluster = Cluster(directory, BASE_PORT, brokers=1, settings=SETTINGS,
-                      broker_settings={"group.initial.rebalance.delay.ms": 0, **LASTING_MEMBERS, **share_group.LASTING_MEMBERS,
-                                       "synod.link.sync.interval.ms": 200})
-    try:
+    with _registry(directory.with_suffix(".registry")) as registry, _cluster(directory, registry) as cluster:
         cluster.up()
         client = KazooClient(cluster.hosts())
         client.start(TIMEOUT)
@@ -46,8 +65,6 @@ def loaded_cluster(directory):
         share_group.fill(cluster)
         synod(cluster, "limit", "set", *LIMIT)
         yield cluster
-    finally:
-        cluster.down()
 
 
 def documented_routes(checkout):
