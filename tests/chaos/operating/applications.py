@@ -4,7 +4,7 @@ import itertools
 import subprocess
 import threading
 
-from confluent_kafka import AcknowledgeType, Consumer, KafkaError, KafkaException, Producer, ShareConsumer, TopicPartition
+from confluent_kafka import OFFSET_BEGINNING, AcknowledgeType, Consumer, KafkaError, KafkaException, Producer, ShareConsumer, TopicPartition
 
 from tests.harness.drivers import streams_class_path
 from tests.harness.java import JAVA
@@ -23,7 +23,7 @@ def read(site, topic):
     consumer = Consumer({**site.client_settings(), "group.id": "reader", "enable.auto.commit": False, "enable.partition.eof": True,
                          "auto.offset.reset": "earliest", "fetch.wait.max.ms": 10})
     unread = set(consumer.list_topics(topic, PATIENCE).topics[topic].partitions)
-    consumer.assign([TopicPartition(topic, partition) for partition in unread])
+    consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in unread])
     records = []
     while unread:
         record = consumer.poll(PATIENCE)
