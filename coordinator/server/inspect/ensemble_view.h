@@ -19,6 +19,8 @@ struct ClockOffset {
 };
 
 struct ServerView {
+  static constexpr uint64_t kLaggingEntries = 1000;
+
   uint32_t id = 0;
   std::string address;
   bool voter = false;
@@ -29,6 +31,8 @@ struct ServerView {
   bool up = false;    // it follows the leader; without a quorum, it can take part in an election
   std::optional<uint64_t> lag;       // in entries
   std::optional<ClockOffset> clock;  // release 0.4 reports none
+
+  bool lagging() const { return lag.value_or(0) >= kLaggingEntries; }
 };
 
 // Points into the answers that it was made from.

@@ -7,13 +7,11 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "coordinator/base/health_summaries.h"
 #include "coordinator/base/printable.h"
-#include "coordinator/server/inspect/ensemble_view.h"
 #include "coordinator/server/inspect/limits.h"
 
 namespace synod::inspect {
@@ -22,7 +20,6 @@ namespace {
 using Finding = std::optional<v1::EnsembleHealth>;
 using Ids = std::vector<uint32_t>;
 
-constexpr uint64_t kLaggingEntries = 1000;
 constexpr uint64_t kLongElectionMs = 10'000;
 constexpr absl::Duration kClockDifferenceMax = absl::Minutes(1);
 constexpr char kSeeDown[] = " See docs/troubleshooting.md#a-coordinator-is-down.";
@@ -308,8 +305,6 @@ Finding CheckMembershipChange(const EnsembleView& view) {
                   kAdvice);
 }
 
-bool IsLagging(const ServerView& server) { return server.lag.value_or(0) >= kLaggingEntries; }
-
 Finding CheckFollowers(const EnsembleView& view) {
   if (const Ids ids = ServersWhere(view, [](const ServerView& s) { return !s.up && s.state == nullptr; });
       !ids.empty()) {
@@ -326,7 +321,7 @@ Finding CheckFollowers(const EnsembleView& view) {
                     absl::StrCat("Check the peer ports: the next election may need this connection.", kSeeDown));
   }
   const Ids ids = ServersWhere(
-      view, [](const ServerView& s) { return IsLagging(s) || (s.state != nullptr && !s.state->report().ready()); });
+      view, [](const ServerView& s) { return s.lagging() || (s.state != nullptr && !s.state->report().ready()); });
   if (ids.empty()) return std::nullopt;
   return HealthOf("warning", absl::StrCat(Subject(ids), " catching up."),
                   absl::StrCat("Wait. If the lag does not fall, check the disk and the network, or reduce the writes; "
@@ -395,7 +390,7 @@ void AddLoopbackCause(const EnsembleView& view, v1::EnsembleHealth* health) {
   }
 }
 
-v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
+v1::EnsembleHealth WorstFinding(const EnsembleView& view) {
   // From the worst problem down. Those after CheckQuorum can rely on a leader.
   for (const auto check :
        {CheckOwnMembership, CheckHistories, CheckQuorum, CheckWrites, CheckLosses, CheckLinks, CheckOutrunFollowers,
@@ -417,75 +412,12 @@ v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
                   "");
 }
 
-std::string ProblemOf(const ServerView& server, const EnsembleView& view) {
-  const v1::PeerState& state = *server.state;
-  if (!state.refusal().empty()) return Printable(state.refusal());
-  if (state.writes_stopped()) return "writes are stopped";
-  if (state.role() == "starting") return "has not joined an ensemble yet";
-  if (!view.leader) return "no quorum";
-  if (!server.up) return "not following the leader";
-  if (state.damaged_records() != 0) return absl::StrCat("damaged log records: ", state.damaged_records());
-  if (!state.report().problem().empty()) return Printable(state.report().problem());
-  if (state.disk_low()) return "low on disk space";
-  if (state.slow_sync_ms() != 0) return absl::StrCat("log syncs take ", state.slow_sync_ms(), " ms");
-  if (state.refusing_growth()) return "refuses writes that add data";
-  return IsLagging(server) || !state.report().ready() ? "catching up" : "";
-}
-
-std::string RoleOf(const ServerView& server, const EnsembleView& view) {
-  const auto& diverged = view.best->diverged_peers();
-  if (std::find(diverged.begin(), diverged.end(), server.id) != diverged.end()) return "diverged";
-  if (server.state == nullptr) {
-    if (!server.reachable || !server.up) return "unreachable";
-    return view.leader == server.id ? "leader" : server.voter ? "follower" : "observer";
-  }
-  const std::string& role = server.state->role();
-  if (server.state->removed()) return "removed";
-  if (role == "leader" && view.leader != server.id) return "candidate";  // it has lost its majority or its term
-  return role == "learner" ? "observer" : Printable(role);
-}
-
 }  // namespace
 
-v1::OverviewReply OverviewOf(uint32_t self, const Answers& answers) {
-  const EnsembleView view = ViewOf(self, answers);
-  v1::OverviewReply reply;
-  *reply.mutable_health() = AssessHealth(view);
-  if (reply.health().level() != "ok") AddLoopbackCause(view, reply.mutable_health());
-  reply.set_quorum(view.leader.has_value());
-  if (view.leader) reply.set_leader_id(*view.leader);
-  reply.set_term(view.term);
-  reply.set_failures_tolerated(view.failures_tolerated());
-  reply.set_znodes(view.best->znodes());
-  reply.set_sessions(view.best->sessions());
-  for (const ServerView& server : view.servers) {
-    v1::ServerOverview* out = reply.add_servers();
-    out->set_id(server.id);
-    out->set_address(server.address);
-    out->set_voter(server.voter);
-    out->set_role(RoleOf(server, view));
-    out->set_self(server.id == self);
-    if (server.state == nullptr) continue;
-    v1::ServerReport* report = out->mutable_report();
-    *report = server.state->report();
-    report->set_ready(report->ready() && view.leader.has_value());
-    report->set_problem(ProblemOf(server, view));
-    report->clear_lag_entries();
-    if (server.lag) report->set_lag_entries(*server.lag);
-    // The pages make a link of it.
-    const std::string& url = report->console_url();
-    if (!absl::StartsWith(url, "http://") && !absl::StartsWith(url, "https://")) report->clear_console_url();
-    reply.set_watches(reply.watches() + server.state->watches());
-    reply.set_connections(reply.connections() + report->connections());
-    if (server.state->tenants_limited()) reply.set_tenants_limited(true);
-    if (!server.state->short_resources().empty()) reply.set_resources_short(true);
-    reply.mutable_accepted_losses()->MergeFrom(server.state->accepted_losses());
-  }
-  std::sort(reply.mutable_accepted_losses()->pointer_begin(), reply.mutable_accepted_losses()->pointer_end(),
-            [](const v1::AcceptedLoss* a, const v1::AcceptedLoss* b) {
-              return std::pair(a->time_ms(), a->server_id()) < std::pair(b->time_ms(), b->server_id());
-            });
-  return reply;
+v1::EnsembleHealth AssessHealth(const EnsembleView& view) {
+  v1::EnsembleHealth health = WorstFinding(view);
+  if (health.level() != "ok") AddLoopbackCause(view, &health);
+  return health;
 }
 
 void AddBackupWarning(const backup_records::Warning& warning, v1::OverviewReply* overview) {
@@ -497,4 +429,5 @@ void AddBackupWarning(const backup_records::Warning& warning, v1::OverviewReply*
                ? HealthOf("warning", warning.summary + " " + health.summary(), warning.advice)
                : HealthOf("warning", health.summary() + " " + warning.summary, health.advice() + " " + warning.advice);
 }
+
 }  // namespace synod::inspect

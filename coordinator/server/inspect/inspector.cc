@@ -16,6 +16,7 @@
 #include "coordinator/server/inspect/local_answers.h"
 #include "coordinator/server/inspect/merge.h"
 #include "coordinator/server/inspect/metric_history.h"
+#include "coordinator/server/inspect/overview.h"
 #include "coordinator/server/inspect/peer_queries.h"
 #include "coordinator/server/service/admin/audit_records.h"
 #include "coordinator/server/service/admin/inspection.h"

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "coordinator/server/inspect/health.h"
 #include "coordinator/server/inspect/limits.h"
 #include "coordinator/server/inspect/merge.h"
 #include "coordinator/server/inspect/metric_history.h"
+#include "coordinator/server/inspect/overview.h"
 #include "coordinator/server/inspect/peer_queries.h"
 #include "coordinator/server/service/admin/inspection.h"
 
