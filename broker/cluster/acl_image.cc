@@ -20,8 +20,10 @@ bool AclImage::Publish(const ClusterImage& image) {
   });
   table_.SetComplete(forbidden_directories_.empty());
   // Neither a broker that is rolled back nor the loss of /synod/features lifts the Deny ranges on this broker.
-  const Features& enabled = image.features().enabled;
-  const bool ranges_changed = !enabled.empty() && table_.SetRangesMatch(enabled.contains(kAclRangesFeature));
+  const EnabledFeatures& features = image.features();
+  const bool malformed = features.version >= 0 && features.enabled.empty();
+  const bool ranges_changed =
+      (malformed || features.enabled.contains(kAclRangesFeature)) && table_.SetRangesMatch(true);
   return applied > 0 || ranges_changed;
 }
 

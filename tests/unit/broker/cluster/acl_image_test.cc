@@ -37,6 +37,18 @@ TEST(AclImage, B20RangesMatchFromTheirFeatureOn) {
   EXPECT_NE(denied(), 0);
   EXPECT_FALSE(image.Apply({{"/synod/features", std::nullopt, 0, 0, 5}}, 5).acls);
   EXPECT_NE(denied(), 0);
+  // As the controller writes it again while a broker is rolled back.
+  image.Apply({{"/synod/features", EncodeFeatures({"transactions"}), 0, 6, 6}}, 6);
+  EXPECT_NE(denied(), 0);
+}
+
+TEST(AclImage, A14DenyRangesMatchWhileTheFeaturesAreMalformed) {
+  ClusterImage image;
+  image.Replace({{"/cluster/id", EncodeClusterId("id"), 0, 1, 1},
+                 {"/kafka-acl/Topic/t", EncodeAcls({{"User:a", "10.0.0.0/8"}}), 0, 2, 2},
+                 {"/synod/features", "malformed", 0, 3, 3}},
+                3);
+  EXPECT_NE(image.acls().Judge({"User:a", "10.0.0.1"}, access::ResourceType::kTopic, "t").denied, 0);
 }
 
 TEST(AclImage, RefusesAZnodeWithAnyEntryThatItCannotRead) {
