@@ -9,7 +9,7 @@ namespace synod::client {
 Acl BrokerZnodeAcl(const Acl& owners, std::string_view path) {
   if (owners.empty()) return OpenAcl();
   for (const std::string_view root : {"/config/brokers", "/config/users", "/consumers", "/delegation_token",
-                                      "/synod/shares", "/synod/transactions"}) {
+                                      "/synod/kept_offsets", "/synod/shares", "/synod/transactions"}) {
     if (path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/')) return owners;
   }
   Acl acl = owners;

@@ -29,9 +29,11 @@ def check_protected(owner, stranger, scheme):
     nodes = [node for node in map(json.loads, run("synod", *owner, "export", "/").stdout.splitlines()) if "acl" in node]
     check(any(node["path"].startswith("/consumers/g/offsets/t/") for node in nodes), f"offsets are among {nodes}")
     check(any(node["path"].startswith("/synod/shares/s/topics/") for node in nodes), f"a share group is among {nodes}")
+    check(any(node["path"].startswith("/synod/kept_offsets/") for node in nodes), f"a deleted topic's offsets are among {nodes}")
     for node in nodes:
         entries = [entry for entry in node["acl"] if not entry.startswith(scheme)]
-        private = node["path"].startswith(("/consumers", "/config/users", "/config/brokers", "/synod/shares", "/synod/transactions"))
+        private = node["path"].startswith(("/consumers", "/config/users", "/config/brokers", "/synod/kept_offsets", "/synod/shares",
+                                           "/synod/transactions"))
         equal(entries, [] if private else ["world:anyone:r"], node["path"])
     for command in (("create", "/kafka-acl"), ("create", "/synod/forged"), ("set", "/brokers/topics/t", "x"), ("delete", "/controller"),
                     ("rm", "-R", "-f", "/brokers"), ("ls", "/consumers"), ("ls", "/synod/shares"), ("get", "/config/users/alice")):
@@ -43,6 +45,10 @@ def use_cluster(site, options):
     run("synod", *options, "topic", "create", "t", "--partitions", 2, "--replication-factor", 1)
     run("synod", *options, "produce", "t", "one")
     equal(run("synod", *options, "consume", "t", "--from", "beginning", "--until-end", "--group", "g").stdout, "one\n")
+    eventually(lambda: "undelete.groups" in run("synod", *options, "get", "/synod/features", code=None).stdout, "offsets are kept",
+               DEADLINE_SECONDS)
+    run("synod", *options, "topic", "create", "deleted", "--replication-factor", 1)
+    run("synod", *options, "topic", "delete", "--force", "deleted")
 
     def creates_share_group(broker):
         with Connection(broker.port) as client:
