@@ -194,6 +194,16 @@ def test_records_of_another_chroot_neither_warn_nor_fill_the_list(cluster):
     as_admin(cluster, "rm", "-R", ROOT)
 
 
+def test_a_tenant_cannot_fill_the_ensemble_with_records(cluster):
+    cluster.site.synod("create", "-p", "/app/brokers/ids")
+    cluster.site.synod("multi", f"create {ROOT}", *[f"create {ROOT}/topics%2Fapp-{number:08x}" for number in range(65)])
+    for command in (("create", f"{ROOT}/topics%2Fapp-ffffffff"), ("set", f"{ROOT}/topics%2Fapp-00000000", "x" * 8193)):
+        assert "64 records of 8 KiB" in cluster.site.synod(*command, code=1).stderr
+    cluster.site.synod("set", f"{ROOT}/topics%2Fapp-00000000", "x" * 8192)
+    as_admin(cluster, "rm", "-R", ROOT)
+    cluster.site.synod("rm", "-R", "/app")
+
+
 def test_a_backup_is_known_by_its_store_and_takes_over_its_record_of_release_0_5(cluster):
     store, moved = Path(cluster.site.path, "here"), Path(cluster.site.path, "there")
     name = f"{socket.gethostname()}:{store.resolve()}"

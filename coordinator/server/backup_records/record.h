@@ -15,6 +15,8 @@ namespace synod::backup_records {
 inline constexpr char kRootPath[] = "/zookeeper/backups";
 // For each Subject. No backup adds a record beyond this number, and the servers read no more.
 inline constexpr size_t kRecordsMax = 64;
+// Record::Encode stays below it.
+inline constexpr size_t kEncodedBytesMax = 8 << 10;
 
 // What the name of a record's znode says. The servers decide by it who may write the record.
 struct Subject {

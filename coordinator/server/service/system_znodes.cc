@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <type_traits>
 #include <variant>
+#include <vector>
 
 #include "coordinator/base/quota_format.h"
 #include "coordinator/base/znode_path.h"
@@ -62,25 +64,49 @@ class SystemZnodeRules {
     return IsQuotaReadDenied(path, caller_, policy_, state_) ? Limit::kPrivateQuota : Limit::kNone;
   }
 
-  // The record of a backup of topics is protected as well as the znodes of its brokers. What is created must stay, and
-  // stay open, or it would keep others from recording.
   template <typename Op>
   Limit OfBackupRecords(const Op& op) const {
-    bool allowed = ParentPath(op.path) == backup_records::kRootPath && MayChangeBrokersOf(BaseName(op.path));
-    if constexpr (std::is_same_v<Op, CreateOp>) {
-      allowed = (allowed || (op.path == backup_records::kRootPath && op.data.value_or("").empty())) &&
-                op.mode == statemachine::CreateMode::kPersistent && !op.acl.has_value();
-    }
-    return allowed ? Limit::kNone : Require(backup_records::kRootPath, Limit::kBackupRecords);
+    return IsOpenToCaller(op) ? Limit::kNone : Require(backup_records::kRootPath, Limit::kBackupRecords);
   }
 
-  bool MayChangeBrokersOf(std::string_view record) const {
-    const std::optional<backup_records::Subject> subject = backup_records::SubjectOf(record);
-    if (!subject.has_value() || !subject->topics) return false;
+  // The record of a backup of topics is protected as well as the znodes of its brokers. No quota covers it, so its
+  // size and number are limited here.
+  template <typename Op>
+  bool IsOpenToCaller(const Op& op) const {
+    constexpr bool kCreates = std::is_same_v<Op, CreateOp>;
+    if constexpr (kCreates) {
+      // What is created must stay, and stay open, or it would keep others from recording.
+      if (op.mode != statemachine::CreateMode::kPersistent || op.acl.has_value()) return false;
+      if (op.path == backup_records::kRootPath) return op.data.value_or("").empty();
+    }
+    if constexpr (requires { op.data; }) {
+      if (op.data.has_value() && op.data->size() > backup_records::kEncodedBytesMax) return false;
+    }
+    if (ParentPath(op.path) != backup_records::kRootPath) return false;
+    const std::optional<backup_records::Subject> subject = backup_records::SubjectOf(BaseName(op.path));
+    if (!subject.has_value() || !subject->topics || !MayChangeBrokersUnder(subject->chroot)) return false;
+    // One too many is allowed, because a backup creates its new record before it deletes the old one.
+    return !kCreates || state_.tree().Has(op.path) || RecordsOf(*subject) <= backup_records::kRecordsMax;
+  }
+
+  bool MayChangeBrokersUnder(const std::string& chroot) const {
     AclId id;
-    return state_.tree().GetAcl(access::Caller::Unrestricted(), subject->chroot + "/brokers/ids", &id, nullptr,
-                                nullptr) == tree::Error::kOk &&
+    return state_.tree().GetAcl(access::Caller::Unrestricted(), chroot + "/brokers/ids", &id, nullptr, nullptr) ==
+               tree::Error::kOk &&
            state_.CallerOf(caller_).Allows(id, access::kCreate);
+  }
+
+  size_t RecordsOf(const backup_records::Subject& subject) const {
+    const std::string prefix = backup_records::NamePrefix(subject);
+    std::vector<tree::PageEntry> entries;
+    bool more = false;
+    tree::Stat root;
+    const tree::PageArgs page{.path = backup_records::kRootPath, .prefix = prefix};
+    if (state_.tree().ListPage(access::Caller::Unrestricted(), page, &entries, &more, &root) != tree::Error::kOk)
+      return 0;
+    return static_cast<size_t>(std::ranges::count_if(entries, [&subject](const tree::PageEntry& entry) {
+      return backup_records::SubjectOf(entry.name) == subject;
+    }));
   }
 
   // Until adminUsers is set, whoever secures an ensemble restricts "/" as an ordinary client, as in ZooKeeper.

@@ -294,7 +294,8 @@ std::string Explain(Limit limit) {
       return "reading a quota needs READ on the znode that it is for";
     case Limit::kBackupRecords:
       return "the records of backups need an administrator, or ADMIN by name in the ACL of /zookeeper/backups; for a "
-             "backup of topics, the right to write the brokers' znodes under its chroot is enough";
+             "backup of topics, the right to write the brokers' znodes under its chroot is enough for 64 records of "
+             "8 KiB";
     case Limit::kNone:
       break;
   }
