@@ -31,19 +31,21 @@ class Candidates {
 
   BrokerId ChooseLeader() const {
     const BrokerId first = partition_.replicas.front();
-    if (rules_.preferred && InSync(first) && Unchanged(first) && Reluctance(first) == 0) return first;
+    if (rules_.preferred && IsLiveMember(first) && Reluctance(first) == 0) return first;
     const BrokerId now = state_.leader;
-    const bool stays = InSync(now) && Unchanged(now);
+    const bool stays = IsLiveMember(now);
     BrokerId best = stays ? now : kNoBroker;
     for (const BrokerId id : InOrder()) {
       // A leader that could stay hands over only to a broker that is in sync this very moment.
-      if (!(InSync(id) && Unchanged(id)) && (stays || !MayLeadAfterRestart(id))) continue;
-      if (best == kNoBroker || Reluctance(id) < Reluctance(best)) best = id;
+      const bool may_lead = IsLiveMember(id) || (!stays && MayLeadAfterRestart(id));
+      if (may_lead && (best == kNoBroker || Reluctance(id) < Reluctance(best))) best = id;
     }
     const BrokerId ready = state_.successor_is_ready ? state_.successor : kNoBroker;
-    const bool as_good = best != now && InSync(ready) && Unchanged(ready) && Reluctance(ready) <= Reluctance(best);
+    const bool as_good = best != now && IsLiveMember(ready) && Reluctance(ready) <= Reluctance(best);
     return as_good ? ready : best;
   }
+
+  bool IsLiveMember(BrokerId id) const { return InSync(id) && Unchanged(id); }
 
   // From outside the in-sync set, or from inside with a new disk.
   BrokerId ChooseUnclean() const {
@@ -62,7 +64,7 @@ class Candidates {
     std::vector<BrokerId> members;
     for (const BrokerId id : InOrder()) {
       const bool unwanted = (Leaving(id) && !Leaving(leader)) || (!Assigned(id) && Assigned(leader));
-      if (id == leader || (InSync(id) && Unchanged(id) && !unwanted)) members.push_back(id);
+      if (id == leader || (IsLiveMember(id) && !unwanted)) members.push_back(id);
     }
     // That a broker is registered does not prove that it lives, or still has its disk. Nobody is left alone on that
     // word: a leader that lives takes out the others itself.
@@ -255,6 +257,12 @@ std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, 
                       stopping.empty() ? "" : " or are shutting down", kAdvice);
 }
 
+std::vector<BrokerId> IsolatedReplicasOf(const PartitionInfo& partition, const Brokers& brokers,
+                                         const TopicSettings& settings) {
+  const size_t replicas = partition.replicas.size() - partition.adding.size();
+  return cluster::IsolatedReplicas(partition, brokers, cluster::MinInsyncReplicas(settings, replicas));
+}
+
 std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, const Brokers& brokers,
                                                 const TopicSettings& settings,
                                                 const std::vector<BrokerId>& passed_over) {
@@ -269,6 +277,12 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
   ElectionRules rules;
   rules.new_epoch = !partition.removing.empty();
   rules.passed_over = passed_over;
+  rules.isolated = IsolatedReplicasOf(partition, brokers, settings);
+  // Only the caller that runs the handover knows whom it has passed over. The others must reach the same choice.
+  if (partition.state->successor_is_ready && Contains(partition.removing, partition.state->leader)) {
+    rules.passed_over = partition.state->isr;
+    std::erase(rules.passed_over, partition.state->successor);
+  }
   rules.compare_logs = true;  // one that stays is in sync, so no restarted broker is needed
   if (std::optional<PartitionState> next = NextState(after, brokers, rules)) after.state = std::move(next);
   return after;

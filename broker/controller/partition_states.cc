@@ -157,11 +157,8 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
   rules.compare_logs = compares_logs_;
   rules.requested = asked.unclean.count(name) != 0;
   if (const TimedWait* const wait = WaitOf(name)) rules.passed_over = wait->passed_over;
-  if (cluster::HasCutLink(*partition, image_->brokers())) {
-    const size_t replicas = partition->replicas.size() - partition->adding.size();
-    rules.isolated = cluster::IsolatedReplicas(*partition, image_->brokers(),
-                                               cluster::MinInsyncReplicas(config_.Settings(name.topic), replicas));
-  }
+  if (cluster::HasCutLink(*partition, image_->brokers()))
+    rules.isolated = IsolatedReplicasOf(*partition, image_->brokers(), config_.Settings(name.topic));
   Decision decision{NextState(*partition, image_->brokers(), rules)};
   ForgetPositionIfRewound(*image_, name, &decision.state);
   if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) {

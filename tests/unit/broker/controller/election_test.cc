@@ -92,6 +92,18 @@ TEST_F(CutElectionTest, ItStaysIfTheFollowersCannotGoOnWithoutIt) {
   EXPECT_EQ(Leader(), kN);
 }
 
+// Otherwise the reassignment would wait for a handover that nobody begins.
+TEST_F(CutElectionTest, TheEndOfAReassignmentDoesNotChooseAnIsolatedReplicaEither) {
+  partition_.slow = {kN, kK};
+  Report(kN, {kM});
+  Report(kK, {kM});
+  ASSERT_EQ(Leader(), kN);
+  partition_.removing = {kK};
+  const std::optional<PartitionInfo> finished = FinishReassignment(partition_, brokers_, TopicSettings());
+  ASSERT_TRUE(finished.has_value());
+  EXPECT_EQ(finished->state->leader, kN);
+}
+
 TEST_F(CutElectionTest, TheLeadersOwnReportDoesNotReplaceIt) {
   Report(kN, {kM, kK});
   EXPECT_EQ(Leader(), kN);

@@ -78,6 +78,19 @@ TEST_F(HandoverTest, SoItIsAtTheEndOfAReassignment) {
   EXPECT_EQ(cluster_.StateText({"t", 0}), "3/1[2,3]");
 }
 
+TEST_F(HandoverTest, AReassignmentEndsWithAReadySuccessorThatIsMoreReluctantThanTheOnePassedOver) {
+  cluster::Write maintenance = cluster::Write::Put(cluster::MaintenancePath(BrokerId(3)), "");
+  maintenance.make_parents = true;
+  cluster_.ensemble.Commit({maintenance});
+  cluster_.ChangeTopic("t", [](cluster::TopicInfo* topic) { topic->partitions[0].removing = {BrokerId(1)}; });
+  ExpectWaitFor(2);
+  cluster_.RunFor((kHandoverTimeout + kNextSuccessorTimeout) / 2);
+  ASSERT_EQ(State().successor, BrokerId(3));
+  MarkReady();
+  cluster_.RunFor(absl::Milliseconds(500));
+  EXPECT_EQ(cluster_.StateText({"t", 0}), "3/1[2,3]");
+}
+
 TEST_F(HandoverTest, ALeaderThatCanStayDoesNotGiveWayToAPreferredOneThatHangs) {
   cluster_.ChangeTopic("t", [](cluster::TopicInfo* topic) { std::ranges::reverse(topic->partitions[0].replicas); });
   cluster::Write election = cluster::Write::Put("/admin/preferred_replica_election",
