@@ -159,7 +159,10 @@ void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo
   batch->writes.push_back(Write::Delete(cluster::DeleteTopicPath(name)));
   cluster::Tombstone tombstone{name, clock_->WallMillis()};
   const absl::Duration retention = std::min(options_->deleted_topic_retention, kTombstoneLifetime);
-  if (retention > absl::ZeroDuration() && cluster::IsInForce(*image_, cluster::kUndeleteFeature))
+  const cluster::LinkedTopic* const linked = image_->links().Following(topic.id);
+  // An undelete would pass an unfinished restore off as a whole topic.
+  const bool whole = linked == nullptr || !linked->restoring();
+  if (whole && retention > absl::ZeroDuration() && cluster::IsInForce(*image_, cluster::kUndeleteFeature))
     tombstone.kept = KeptTopicOf(name, *image_, tombstone.deleted_ms + absl::ToInt64Milliseconds(retention));
   batch->writes.push_back(Write::Put(cluster::TombstonePath(topic.id), cluster::EncodeTombstone(tombstone)));
   batch->bytes += batch->writes.back().data.size();
@@ -171,8 +174,7 @@ void TopicDeletion::AddRemoval(const std::string& name, const cluster::TopicInfo
   batch->writes.push_back(Write::DeleteTree(cluster::TopicPath(name)));
   batch->writes.push_back(Write::DeleteTree(cluster::TopicConfigPath(name)));
   // The znode of a promoted topic stays, so that the link does not copy it again.
-  if (image_->links().Following(topic.id) != nullptr)
-    batch->writes.push_back(Write::DeleteTree(cluster::LinkedTopicPath(topic.id)));
+  if (linked != nullptr) batch->writes.push_back(Write::DeleteTree(cluster::LinkedTopicPath(topic.id)));
 }
 
 // A tombstone stays while a broker, which must be down then, still reports replicas of the topic in quarantine.

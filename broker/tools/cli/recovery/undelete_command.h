@@ -15,7 +15,8 @@ int PurgeDeletedTopic(Environment& env, const std::string& name, const std::stri
 
 // False also if the ensemble does not tell.
 bool IsUnfinishedRestore(Environment& env, const kafka::Topic& topic);
-// For such a topic that was just deleted. An undelete would pass it off as a whole one.
+// For such a topic that was just deleted. A controller of release 0.5 keeps it, and an undelete would pass it off as a
+// whole one.
 void PurgeUnfinishedRestore(Environment& env, const std::string& name, const kafka::Topic& topic);
 
 // For a topic that was just deleted. Says nothing if it is not kept, or the ensemble does not tell.

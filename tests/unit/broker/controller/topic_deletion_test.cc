@@ -3,6 +3,7 @@
 
 #include "broker/cluster/features.h"
 #include "broker/cluster/kept_offsets.h"
+#include "broker/cluster/links/link_znodes.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "tests/unit/broker/controller/small_cluster.h"
@@ -12,7 +13,7 @@ namespace {
 
 class TopicDeletionTest : public ::testing::Test {
  protected:
-  void Delete(bool with_feature) {
+  void Delete(bool with_feature, bool restoring = false) {
     cluster_.Start(1);
     cluster_.CreateTopic("t", {{1}, {1}});
     const cluster::Features features = with_feature ? cluster::SupportedFeatures() : cluster::Features();
@@ -20,6 +21,7 @@ class TopicDeletionTest : public ::testing::Test {
     Put(cluster::TopicConfigPath("t"), cluster::EncodeConfig({{"retention.ms", "5"}, {"unknown", "x"}}));
     cluster_.RunFor(absl::Seconds(1));
     id_ = cluster_.broker(1).image.topic("t")->id;
+    if (restoring) Put(cluster::LinkedTopicPath(id_), cluster::EncodeLinkedTopic({.name = "t", .since_ms = 1}));
     cluster_.DeleteTopic("t");
     cluster_.RunFor(absl::Seconds(1));
   }
@@ -62,6 +64,11 @@ TEST_F(TopicDeletionTest, B30AnUndeleteThatHasBegunDoesNotExpire) {
 
 TEST_F(TopicDeletionTest, B30NothingIsKeptWhileABrokerLacksTheFeature) {
   Delete(/*with_feature=*/false);
+  EXPECT_FALSE(Stored().kept.has_value());
+}
+
+TEST_F(TopicDeletionTest, P5AnUnfinishedRestoreIsNotKept) {
+  Delete(/*with_feature=*/true, /*restoring=*/true);
   EXPECT_FALSE(Stored().kept.has_value());
 }
 
