@@ -82,13 +82,14 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(std::unique_ptr<LogFiles> 
   recovered->purged_offset = DecodePurgedOffset(purged);
   if (!recovered->purged_offset.has_value() && !purged.empty())
     SLOG_WARN("{}: {} is corrupt; using the offset up to which the log was compacted", path, kPurgedOffsetName);
-  if (const std::optional<RewindState> state = DecodeRewindState(rewind)) {
-    recovered->rewind_state = *state;
-  } else if (!rewind.empty()) {
+  const std::optional<RewindState> rewind_state = rewind.empty() ? RewindState() : DecodeRewindState(rewind);
+  recovered->rewind_state = rewind_state.value_or(RewindState{.compacted_offset = RewindState::kUnknownOffset});
+  auto log = std::make_unique<DiskLog>(std::move(own), files, path, settings, *std::move(recovered));
+  if (!rewind_state.has_value()) {
     SLOG_WARN("{}: {} is corrupt, so `synod link rewind` may copy this replica again", path, kRewindStateName);
-    recovered->rewind_state.compacted_offset = RewindState::kUnknownOffset;
+    // If it led, its followers would take its zeros for a rewind, and empty their logs.
+    log->SetEndInDoubt(true);
   }
-  auto log = std::make_unique<DiskLog>(std::move(own), files, std::move(path), settings, *std::move(recovered));
   // The partition may have been copied here, or meta.properties replaced.
   if (log->has_held_transactions()) SYNOD_RETURN_IF_ERROR(files->PreventDowngrade(log->path()));
   SYNOD_RETURN_IF_ERROR(log->RestoreProducers());

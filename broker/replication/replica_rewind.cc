@@ -58,10 +58,11 @@ bool ReplicaRewind::NoteCompaction(std::string_view batches, int64_t their_compa
   return state == log().rewind_state() || (partition_.directory()->is_open() && replica_log_.Intact() && Store(state));
 }
 
-std::optional<bool> ReplicaRewind::CompactionReaches(int64_t offset) {
+std::optional<bool> ReplicaRewind::MustRestart(bool ordered, int64_t cut) {
   // A running pass would be installed in the segments that stay.
   if (partition_.compacting()) return std::nullopt;
-  absl::StatusOr<bool> reaches = log().CompactionReaches(offset);
+  if (ordered) return true;
+  absl::StatusOr<bool> reaches = log().CompactionReaches(cut);
   if (reaches.ok()) return *reaches;
   SLOG_WARN_LIMITED("{}: cannot rewind the log yet: {}", partition_.name().ToString(),
                     std::string(reaches.status().message()));
@@ -87,8 +88,9 @@ bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch ep
   if (!partition_.directory()->is_open() || !replica_log_.Intact()) return false;
   const int64_t start = log().start_offset(), offset = permit.rewind_offset;
   const cluster::LogPosition end{log().last_epoch(), log().end_offset()};
-  const std::optional<bool> whole = restarts && !partition_.compacting() ? true : CompactionReaches(offset);
-  if (!whole.has_value()) return false;
+  const std::optional<bool> whole = MustRestart(restarts, offset);
+  // The copy can take long, and a failover may withdraw the permit meanwhile. So the followers learn nothing before.
+  if (!whole.has_value() || !replica_log_.SetAside(*whole ? start : offset)) return false;
   // A permit to cut no longer applies to the changed log, so the followers' cue must be durable before the change.
   state.rewound_in = epoch.value();
   if (*whole) state.restarted_in = epoch.value();
@@ -96,7 +98,6 @@ bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch ep
   if (*whole) {
     if (!Restart(0, {.rewound_in = epoch.value(), .restarted_in = epoch.value()})) return false;
   } else {
-    if (!replica_log_.SetAside(offset)) return false;
     partition_.LogInfo("truncating the log (synod link rewind)",
                        absl::StrCat("from offset ", end.offset, " to ", offset));
     if (offset < start ? !replica_log_.StartAnewAt(offset, "synod link rewind") : !replica_log_.TruncateTo(offset))
@@ -114,8 +115,7 @@ Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::Partitions& 
   const int64_t cut = diverging.has_value() ? CommonEnd(log(), LeaderEpoch(diverging->epoch), diverging->end_offset)
                                             : log().end_offset();
   log::RewindState state = log().rewind_state();
-  const std::optional<bool> whole =
-      answer.restarted_in != state.restarted_in && !partition_.compacting() ? true : CompactionReaches(cut);
+  const std::optional<bool> whole = MustRestart(answer.restarted_in != state.restarted_in, cut);
   if (!whole.has_value()) return Taken::kRefused;
   if (*whole) {
     following_ = !Restart(answer.log_start_offset, {answer.rewound_in, answer.restarted_in});

@@ -36,8 +36,8 @@ class ReplicaRewind {
 
  private:
   log::PartitionLog& log() const { return *partition_.log(); }
-  // As PartitionLog's. nullopt: ask again later.
-  std::optional<bool> CompactionReaches(int64_t offset);
+  // Whether the whole log must go: on an order, or because compaction has passed `cut`. nullopt: ask again later.
+  std::optional<bool> MustRestart(bool ordered, int64_t cut);
   // Sets the whole log aside, and begins an empty one at `offset`. False: call again later.
   bool Restart(int64_t offset, const log::RewindState& state);
   bool Store(const log::RewindState& state);

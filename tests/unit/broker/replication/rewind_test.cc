@@ -156,6 +156,33 @@ TEST(RewindTest, ANewCopySurvivesAPowerFailureAtAnyStep) {
   }
 }
 
+// A failover may withdraw the permit while the records are being set aside.
+TEST(RewindTest, ALeaderDoesNotClaimARestartWhileItHasItsOldRecords) {
+  RewoundCluster brokers;
+  brokers.CompactBeyondTheCut(1);
+  brokers.Permit(RewindAction::kCut);
+  const log::PartitionLog& log = *brokers.Replica(1)->log();
+  ASSERT_TRUE(brokers.RunUntil([&] { return log.rewind_state().restarted_in != 0; }));
+  EXPECT_EQ(log.end_offset(), 0);
+}
+
+TEST(RewindTest, ACorruptRewindStateOfOneReplicaEmptiesNoOther) {
+  RewoundCluster brokers;
+  brokers.Permit(RewindAction::kCopyAgain);
+  brokers.CopyAgain(6);
+  brokers.ExpectNewRecordsFrom(0, 6);
+  brokers.ensemble.Commit({cluster::Write::Delete(cluster::LinkedTopicPath(brokers.Leader()->topic_id()))});
+  brokers.SetControllerAway(true);
+  for (int32_t id = 1; id <= 3; ++id) brokers.Crash(id, sim::CrashKind::kKeepAll);
+  brokers.disk(1).FlipBit("/data/t-0/rewind-state", 12, 0);
+  for (int32_t id = 1; id <= 3; ++id) brokers.Start(id);
+  brokers.Run(absl::Seconds(1));
+  brokers.SetControllerAway(false);
+  const auto one_is_emptied = [&] { return brokers.Log(2).size() < 6 || brokers.Log(3).size() < 6; };
+  EXPECT_FALSE(brokers.RunUntil(one_is_emptied, absl::Seconds(10)));
+  brokers.ExpectNewRecordsFrom(0, 6);
+}
+
 TEST(RewindTest, CompactionReachesACutThatLeavesItsTransactionOpen) {
   log::TransactionHarness harness;
   harness.settings.compact = true;
