@@ -90,7 +90,7 @@ class Restorer {
     }
     for (size_t t = 0; t < topics_.size(); ++t) {
       for (int32_t i = 0; !HasStopped(topics_[t]) && i < std::ssize(topics_[t].logs); ++i) {
-        if (LogAt({t, i}).damages < topics_[t].damages.size()) CrossGap({t, i}, topics_[t].copy->partitions[i].end);
+        if (HasNewDamage({t, i})) CrossGap({t, i}, topics_[t].copy->partitions[i].end);
       }
     }
     SYNOD_RETURN_IF_ERROR(Send());
@@ -103,9 +103,9 @@ class Restorer {
 
  private:
   struct Log {
-    int64_t end = 0;     // at its leader
-    int64_t read = 0;    // how far the chunks have come
-    size_t damages = 0;  // of its topic, before its last piece
+    int64_t end = 0;          // at its leader
+    int64_t read = 0;         // how far the chunks have come
+    size_t damages_seen = 0;  // of its topic, before its last piece
     PartitionSalvage salvage;
     SalvageGap last_gap;
   };
@@ -114,6 +114,7 @@ class Restorer {
     std::vector<Log> logs;
     bool complete = false;                  // before this run
     std::vector<std::string> damages = {};  // that a salvage has passed
+    size_t gaps = 0;                        // likewise
     absl::Status stop = {};
   };
   using Place = std::pair<size_t, int32_t>;  // topic and partition
@@ -121,6 +122,7 @@ class Restorer {
   bool salvages() const { return options_.salvage != nullptr; }
   static bool HasStopped(const Topic& topic) { return !topic.stop.ok(); }
   Log& LogAt(Place place) { return topics_[place.first].logs[place.second]; }
+  bool HasNewDamage(Place place) { return LogAt(place).damages_seen < topics_[place.first].damages.size(); }
   int64_t StartAt(Place place) const { return topics_[place.first].copy->partitions[place.second].start; }
 
   absl::Status ReadEnds() {
@@ -187,17 +189,19 @@ class Restorer {
       const Place place{chunk->topic, piece.partition};
       const std::string_view batches = rest.substr(0, piece.bytes);
       rest.remove_prefix(batches.size());
-      if (piece.partition >= std::ssize(topic.logs) || piece.to > topic.copy->partitions[piece.partition].end ||
-          (piece.from > LogAt(place).read && LogAt(place).damages == topic.damages.size())) {
+      const bool outside_copy =
+          piece.partition >= std::ssize(topic.logs) || piece.to > topic.copy->partitions[piece.partition].end;
+      if (outside_copy || (piece.from > LogAt(place).read && !HasNewDamage(place))) {
         return TakeFailure(absl::DataLossError(absl::StrCat(store_->Where(chunk->name), " has offsets ", piece.from,
                                                             " to ", piece.to - 1, " of partition ", piece.partition,
                                                             ", which do not continue it")),
                            &topic);
       }
       CrossGap(place, piece.from);
+      if (HasStopped(topic)) break;
       TakeBatches(place, batches);
       LogAt(place).read = std::max(LogAt(place).read, piece.to);
-      if (piece.to > StartAt(place)) LogAt(place).damages = topic.damages.size();
+      if (piece.to > StartAt(place)) LogAt(place).damages_seen = topic.damages.size();
     }
     return absl::OkStatus();
   }
@@ -218,9 +222,17 @@ class Restorer {
   void CrossGap(Place place, int64_t to) {
     Log& log = LogAt(place);
     if (log.read >= to) return;
-    PartitionSalvage::Bridge bridge = log.salvage.Cross(log.read, to);
+    Topic& topic = topics_[place.first];
     // Any of those since the partition's last piece may have had its records.
-    const auto suspects = std::span(topics_[place.first].damages).subspan(log.damages);
+    const auto suspects = std::span(topic.damages).subspan(log.damages_seen);
+    const bool is_new = place.first >= options_.told_gaps.size() || ++topic.gaps > options_.told_gaps[place.first];
+    // Nothing tells which transactions those records have left open.
+    if (is_new && log.end > log.read) {
+      topic.stop = absl::DataLossError(absl::StrCat(suspects.front(), "; partition ", place.second,
+                                                    " has records from it, so delete the topic and restore it again"));
+      return;
+    }
+    PartitionSalvage::Bridge bridge = log.salvage.Cross(log.read, to);
     std::string cause = suspects.front();
     if (suspects.size() > 1) absl::StrAppend(&cause, "; later objects that cannot be read: ", suspects.size() - 1);
     log.last_gap = {place.first, place.second, std::exchange(log.read, to), to, std::move(cause), {}};

@@ -41,6 +41,8 @@ struct RestoreOptions {
   // If set, a topic goes on after a damaged chunk. It is told each gap before any log passes it, and again for
   // each later transaction that the gap aborts. A repeated salvage tells all again. An error ends the work.
   std::function<absl::Status(const std::vector<SalvageGap>&)> salvage = nullptr;
+  // For each topic, how many gaps earlier runs have told. Its logs may have passed only those.
+  std::vector<size_t> told_gaps = {};
 };
 
 // It goes on where the logs end, so it can be interrupted and called again. Returns for each topic OK if its logs end

@@ -20,7 +20,7 @@ constexpr size_t kOpenPointsBytes = 48 << 20;
 struct PointOutline {
   std::vector<std::pair<std::string, broker::TopicId>> topics;
   std::string origin;
-  size_t digest = 0;  // of those, the writer and its next series
+  size_t digest = 0;  // of those, the unfinished topics, the writer and its next series
   size_t bytes = 1;   // roughly, of the whole point in memory
 };
 
@@ -36,6 +36,11 @@ absl::StatusOr<PointOutline> ReadOutline(ObjectStore* store, const PointName& na
     if (!names.empty() && !names.contains(topic)) continue;
     outline.topics.emplace_back(topic, copy.id);
     absl::StrAppend(&text, " ", topic, " ", copy.id.ToString());
+  }
+  // A topic takes its series before it is complete, so only this shows that it is about to appear.
+  for (const auto& [topic, copy] : point.unfinished) {
+    if (point.topics.contains(topic) && point.topics.at(topic).id == copy.id) continue;
+    if (names.empty() || names.contains(topic)) absl::StrAppend(&text, " +", topic, " ", copy.id.ToString());
   }
   outline.digest = std::hash<std::string>()(text);
   return outline;

@@ -244,6 +244,7 @@ class TopicRestore {
     };
     topic_backup::RestoreOptions options{.request_bytes = request_bytes_};
     if (o_.salvage) {
+      for (const RestoredTopic& topic : plan_.topics) options.told_gaps.push_back(topic.manner.gaps);
       options.salvage = [&](const std::vector<topic_backup::SalvageGap>& gaps) {
         bar.Wipe();
         return ReportGaps(gaps);

@@ -110,6 +110,8 @@ struct FakeLeaders {
   absl::StatusOr<std::vector<absl::Status>> Restore(ObjectStore* store, const std::vector<const TopicCopy*>& copies) {
     logs.resize(copies.size());
     for (size_t i = 0; i < copies.size(); ++i) logs[i].resize(copies[i]->partitions.size());
+    options.told_gaps.assign(copies.size(), 0);
+    for (const auto& [name, gap] : gaps) ++options.told_gaps[gap.topic];
     const auto target = [this](const std::vector<Append>& appends) -> absl::StatusOr<std::vector<int64_t>> {
       if (calls++ == failing_call) return absl::UnavailableError("interrupted");
       std::vector<int64_t> ends;
@@ -253,6 +255,22 @@ TEST(RestoreAll, ASalvageExposesNoAbortedRecordWhereverItIsInterrupted) {
   }
 }
 
+// P11: the log may hold an open transaction that the salvage knows nothing of.
+TEST(RestoreAll, ASalvageStopsAtAChunkThatWasLostAfterAPartOfItWasRestored) {
+  stores::MemoryStore store;
+  HandMadeTopic topic(&store, 0, 1);
+  const std::string chunk = topic.Record(0, "X", 1).Record(0, "a").Marker(1, false).Cut();
+  topic.Record(0, "b", 1, 1).Marker(1, true).Cut();
+  FakeLeaders leaders{.options = {.request_bytes = 1}, .failing_call = 2};
+  ASSERT_FALSE(leaders.Restore(&store, {&topic.copy}).ok());
+  ASSERT_EQ(leaders.logs[0][0].end, 1);
+  store.objects.erase(chunk);
+  leaders.Salvage();
+  EXPECT_TRUE(absl::IsDataLoss(leaders.Restore(&store, {&topic.copy}).value().front()));
+  EXPECT_EQ(CommittedValues(leaders.logs[0][0]), "");
+  EXPECT_TRUE(leaders.gaps.empty());
+}
+
 // P11
 TEST(RestoreAll, ASalvageCommitsNoPartOfATransactionAndNamesWhatItAborts) {
   stores::MemoryStore store;
@@ -319,6 +337,20 @@ TEST(TopicLivesSearch, FindsDeletionsAndShortLivesWithFewReads) {
   EXPECT_TRUE(all.damaged.contains(999));
   EXPECT_EQ(all.origins, (std::map<size_t, std::string>{{1900, "cluster two"}}));
   EXPECT_EQ(text(search({"empty"})), "empty 1601-1601;");
+}
+
+TEST(TopicLivesSearch, FindsATopicWhoseFirstCopyWasUnfinishedInAPointThatItReads) {
+  stores::MemoryStore store;
+  std::vector<PointName> points;
+  for (int i = 0; i < 200; ++i) {
+    Point point{.name = {1'700'000'000'000 + i, kHandWriter}, .cluster_id = "one"};
+    point.next_series = i >= 90 ? 1 : 0;
+    if (i < 50) point.topics["orders"].id = {{1}};
+    if (i >= 90 && i < 150) (i < 100 ? point.unfinished : point.topics)["orders"].id = {{2}};
+    store.objects[points.emplace_back(point.name).ToString()] = EncodePoint(point);
+  }
+  const TopicLives found = FindTopicLives(&store, points, {"orders"}, [] { return absl::OkStatus(); }).value();
+  EXPECT_EQ(found.by_name.at("orders").back().last, 149U);
 }
 
 }  // namespace
