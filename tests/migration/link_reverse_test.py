@@ -103,5 +103,24 @@ def test_it_goes_on_after_a_promotion_but_not_after_a_loss(sites):
     check_roles(west, east, ["orders"], "at west")
 
 
+def test_it_goes_on_although_the_topics_that_it_has_attached_are_being_copied(sites):
+    east, west = sites
+    east.source_file("west", west.bootstrap())
+    west.wait_healthy("east", 2)
+    west.synod("link", "promote", "east", "--source-config", west.links / "east.properties", "--settle", "200ms", "--execute")
+    paths = ["/synod/links/east", *(f"/synod/linked_topics/{name}" for name in west.synod("ls", "/synod/linked_topics").split())]
+    old_link = {path: west.synod("get", path).strip() for path in paths}
+    reverse(west, east, "east", "west", "--execute")
+    check_roles(west, east, ["orders"], "at west")
+
+    # Hundreds of topics take several transactions. This is the state before the last one.
+    east.synod("set", "/synod/links/west", json.dumps({**json.loads(east.synod("get", "/synod/links/west")), "topics": "", "groups": ""}))
+    for path, data in old_link.items():
+        west.synod("create", "-p", path, data)
+    reverse(west, east, "east", "west", "--execute")
+    assert (east.describe("west")["topic_pattern"], links_of(west)) == ("[a-z]+", [])
+    check_roles(west, east, ["orders"], "afterwards")
+
+
 if __name__ == "__main__":
     sys.exit(run_pytest(__file__))

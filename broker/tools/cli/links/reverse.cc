@@ -42,7 +42,7 @@ class Reversal {
     const bool attached = leads_here && IsPromoted(*old) && begun->link.topics == old->link.topics;
     if (begun.ok() && !attached && !(leads_here && IsEmpty(*begun)))
       return absl::AlreadyExistsError("the source already has a link " + o_.new_name + "; choose another name");
-    if (!attached) SYNOD_RETURN_IF_ERROR(CheckTopics(*old));
+    if (!attached) SYNOD_RETURN_IF_ERROR(CheckTopics(*old, begun.value_or(StoredLink())));
 
     command_.Say("plan", absl::StrCat("Promote link ", o_.name, ", and replace it with link ", o_.new_name,
                                       " at the source, whose brokers need ", o_.new_name, ".properties."));
@@ -79,14 +79,15 @@ class Reversal {
         absl::StrCat(here ? "the source" : "this cluster", " lacks the feature link.changes; upgrade all its brokers"));
   }
 
-  // The old link's settings, and those of its topics that both clusters still have.
-  StoredLink NewLink(const StoredLink& old) const {
+  // The old link's settings, and those of its topics that both clusters still have and `begun` lacks.
+  StoredLink NewLink(const StoredLink& old, const StoredLink& begun) const {
     StoredLink link{o_.new_name, old.link};
     link.link.source_cluster = command_.local->metadata().cluster_id;
     link.link.ended = false;
     link.link.replication_factor = 0;
     const kafka::Topics &here = command_.local->metadata().topics, &there = command_.source->metadata().topics;
     for (const auto& [name, topic] : old.topics) {
+      if (begun.topics.contains(name)) continue;
       if (here.contains(name) && there.contains(name) && IdOfTopic(here.at(name)) == topic.id &&
           !topic.IsReplacedBy(IdOfTopic(there.at(name))))
         link.topics[name] = AttachedTopic(o_.new_name, name, there.at(name), here.at(name));
@@ -114,13 +115,13 @@ class Reversal {
     return AllOffsets(*command_.source, PartitionsOfTopics(*command_.source, promoted), kafka::kLatest);
   }
 
-  absl::Status CheckTopics(const StoredLink& old) {
+  absl::Status CheckTopics(const StoredLink& old, const StoredLink& begun) {
     for (const auto& [name, topic] : old.topics) {
       if (topic.excluded)
         return absl::FailedPreconditionError("topic " + name + " is excluded, and its copy here is incomplete; " +
                                              "delete the copy, or stop excluding it with `synod link alter`");
     }
-    const StoredLink link = NewLink(old);
+    const StoredLink link = NewLink(old, begun);
     SYNOD_RETURN_IF_ERROR(AtSource(CheckOtherLinks(there_, link)));
     SYNOD_ASSIGN_OR_RETURN(const Offsets ends, EndsAtSource(old, link));
     for (const auto& [name, end] : ends) {
@@ -189,9 +190,8 @@ class Reversal {
     SYNOD_RETURN_IF_ERROR(AtSource(command_.source->Refresh()));
     SYNOD_ASSIGN_OR_RETURN(const StoredLink old, command_.ReadLink());
     SYNOD_ASSIGN_OR_RETURN(const StoredLink begun, there_.Read(o_.new_name));
-    StoredLink link = NewLink(old);
+    StoredLink link = NewLink(old, begun);
     link.link.version = begun.link.version;
-    std::erase_if(link.topics, [&begun](const auto& entry) { return begun.topics.contains(entry.first); });
     SYNOD_ASSIGN_OR_RETURN(const Offsets ends, EndsAtSource(old, link));
     for (const auto& [name, end] : ends) {
       // The promotion has compared the logs, so they need no batch in common now.
