@@ -76,8 +76,19 @@ void FlipEachHeaderBit(size_t first_byte, int64_t gap) {
 
 TEST(CorruptRead, B27AFlippedHeaderBitCostsOnlyItsBatch) { FlipEachHeaderBit(0, /*gap=*/0); }
 
-// Between two gaps, nothing can show that a base offset is wrong.
 TEST(CorruptRead, B27SoDoesOneAfterTheBaseOffsetInACompactedLog) { FlipEachHeaderBit(sizeof(int64_t), /*gap=*/5); }
+
+// A stated limit: between two gaps, nothing can show that a base offset is wrong.
+TEST(CorruptRead, B33ABaseOffsetThatStaysWithinRemovedOffsetsGoesUnnoticed) {
+  CorruptSegment segment;
+  for (int i = 0; i < 3; ++i) segment.Append("v", i == 0 ? 0 : 5);
+  segment.Corrupt(segment.PositionOf(1) + 7, 1, 0);  // 8 becomes 9
+  std::string out;
+  ASSERT_TRUE(segment.log().Read(0, INT64_MAX, 1 << 20, true, &out).ok());
+  EXPECT_EQ(BatchHeader::Decode(out.substr(segment.PositionOf(1))).base_offset, 9);
+  EXPECT_EQ(BatchHeader::Decode(out.substr(segment.PositionOf(2))).base_offset, 16);
+  EXPECT_EQ(segment.log().damaged_from(), -1);
+}
 
 TEST(CorruptRead, B27ABaseOffsetThatOverlapsLaterBatchesIsNotTakenForAGap) {
   for (const int64_t index_interval : {1, 1 << 20}) {

@@ -43,12 +43,22 @@ class ShareCluster : public transaction::TransactionCluster {
     return NameOfError(error);
   }
   // One batch.
-  void Append(int records, int32_t partition = 0) {
+  void Append(int records, int32_t partition = 0) { AppendAt(LeaderOf(partition), /*acks=*/-1, records, partition); }
+  void AppendAt(int32_t broker, int16_t acks, int records, int32_t partition = 0) {
     BatchBuilder builder;
     for (int i = 0; i < records; ++i) builder.Add("key", "value", clock.WallMillis());
     const std::string batch = builder.Build();
-    EXPECT_FALSE(Ask(LeaderOf(partition), protocol::ProduceRequest{{}, -1, 10'000, {{"t", {{partition, batch}}}}}, 12)
-                     .HasError());
+    EXPECT_FALSE(Ask(broker, protocol::ProduceRequest{{}, acks, 10'000, {{"t", {{partition, batch}}}}}, 12).HasError());
+  }
+  // For partition 0. The broker becomes the only member of the ISR.
+  void ElectUncleanly(int32_t broker, const Registration& registration) {
+    const std::string path = cluster::PartitionStatePath({"t", 0});
+    cluster::PartitionState state = *cluster::DecodePartitionState(ensemble.Get(path)->data, 0);
+    state.leader = BrokerId(broker);
+    state.isr = {state.leader};
+    state.registrations = {{state.leader, registration}};
+    state.unclean_epoch = state.leader_epoch = LeaderEpoch(state.leader_epoch.value() + 1);
+    ensemble.Commit({cluster::Write::Put(path, cluster::EncodePartitionState(state))});
   }
   // The group starts at 0 with these records.
   void Start(int records) {
@@ -182,6 +192,37 @@ TEST(ShareGroups, Q2AFormerLeaderNeitherDeliversNorConfirms) {
   EXPECT_EQ(c.Fetch("a", {{0, 0, {kAccept}}}, 2, former), "ack:NOT_LEADER_OR_FOLLOWER");
   EXPECT_EQ(c.Fetch("a", {}, 2, former), "NOT_LEADER_OR_FOLLOWER");
   EXPECT_EQ(c.Position(), "start 0, lag 1, on loan 1, given up 0, deleted 0");
+}
+
+// The group finishes offsets 0 to 5. Then a former leader is elected, which shares only 0 and 1 with that log and has
+// `stranded` other records. Returns what the group gets once that log ends at offset 8.
+std::string FetchAfterAnUncleanElection(int stranded) {
+  ShareCluster c;
+  c.Start(2);
+  const int32_t former = c.LeaderOf(0);
+  const Registration registration =
+      cluster::DecodePartitionState(c.ensemble.Get(cluster::PartitionStatePath({"t", 0}))->data, 0)
+          ->registrations.at(BrokerId(former));
+  c.StoreOf(former).HoldImage(true);
+  c.MoveLeader(0, c.LeaderOf(1));
+  if (stranded > 0) c.AppendAt(former, /*acks=*/1, stranded);
+  c.Append(4);
+  EXPECT_EQ(c.Fetch("a"), "0-5x1");
+  EXPECT_EQ(c.Acknowledge("a", {{0, 5, {kAccept}}}), "");
+  c.ElectUncleanly(former, registration);
+  c.StoreOf(former).HoldImage(false);
+  c.Run(absl::Seconds(1));
+  c.Append(6 - stranded);
+  return c.Fetch("b");
+}
+
+TEST(ShareGroups, Q3AfterAnUncleanElectionTheOffsetsThatTheLogLostAreDeliveredAgain) {
+  EXPECT_EQ(FetchAfterAnUncleanElection(/*stranded=*/0), "2-7x1");
+}
+
+// A stated limit: the stored progress has one leader epoch, and not the offset at which that began.
+TEST(ShareGroups, Q3RecordsThatOnlyAnUncleanlyElectedLeaderHadCanBeSkipped) {
+  EXPECT_EQ(FetchAfterAnUncleanElection(/*stranded=*/3), "5-7x1");
 }
 
 TEST(ShareGroups, Q7NothingIsLentOrFinishedWhileWritesFail) {
