@@ -349,15 +349,21 @@ def long_waits_show_progress_and_end_when_their_topic_is_deleted(site):
 
         verify, empty = start("topic", "verify", "t"), start("broker", "disks", 1, "--empty", used, *CRAWL)
         alter = start("topic", "alter", "t", "--replication-factor", 2, *CRAWL)
-        for command, words in (verify, "MB are still to be read"), (empty, f"replicas left in {used}: 1"):
+        paused = start("topic", "verify", "t")
+        for command, words in (verify, "MB are still to be"), (paused, "MB are still to be"), (empty, f"replicas left in {used}: 1"):
             check(words in (line := command.stderr.readline()), line)
         check("Partitions to reassign: 1" in (line := alter.stdout.readline()), line)
         empty.send_signal(signal.SIGINT)
         equal(empty.wait(DEADLINE_SECONDS), 130)
+        paused.send_signal(signal.SIGSTOP)
         site.synod("topic", "delete", "t")
         for command, words in (verify, "topic t does not exist"), (alter, "topic t was deleted"):
             equal(command.wait(DEADLINE_SECONDS), 1)
             check(words in (text := command.stderr.read()), text)
+        site.synod("topic", "create", "t", "-p", 1)
+        paused.send_signal(signal.SIGCONT)
+        equal(paused.wait(DEADLINE_SECONDS), 1)
+        check("deleted and created again" in (text := paused.stderr.read()), text)
 
 
 if __name__ == "__main__":

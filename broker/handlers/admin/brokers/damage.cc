@@ -29,6 +29,9 @@ void ListDamage(const Partition& partition, protocol::VerifyReplicasResponse* re
     range = partition.log()->NextDamage(listed.ranges.back().to_offset);
   }
   listed.more_ranges = range.has_value();
+  // A read error is not stored as damage (B27), but the records are not verified either.
+  if (const std::optional<log::UnreadableSegment> segment = partition.log()->unreadable_segment())
+    listed.ranges.push_back({segment->base_offset, segment->end_offset, /*gap=*/true});
 }
 
 protocol::AcceptGapsResponse GapsRefusal(ErrorCode error, std::optional<std::string> message = std::nullopt) {
@@ -53,7 +56,7 @@ protocol::VerifyReplicasResponse VerifyReplicas(const DataParts& parts,
     ++response.replicas;
     response.bytes += partition->log()->size_bytes();
     // It may have moved since it was requested.
-    bool found = partition->log()->NextDamage(0).has_value();
+    bool found = partition->log()->NextDamage(0).has_value() || partition->log()->unreadable_segment().has_value();
     for (const auto& directory : replicas.directories()) {
       const replication::Scrubber& scrubber = replicas.ScrubberOf(directory.get());
       const std::optional<int64_t> remaining = scrubber.RemainingBytes(name);

@@ -123,8 +123,9 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
   std::set<int32_t> ids;
+  absl::StatusOr<kafka::Topic> found;
   if (topic.has_value()) {
-    const absl::StatusOr<kafka::Topic> found = access.brokers->Topic(*topic);
+    found = access.brokers->Topic(*topic);
     if (!found.ok()) return FailBrokers(env, found.status(), *topic);
     for (const auto& [index, partition] : found->partitions)
       ids.insert(partition.replicas.begin(), partition.replicas.end());
@@ -135,8 +136,12 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
   const auto results = AwaitVerification(env, *access.brokers, ids, topic);
   if (interrupts.interrupted()) return env.Interrupted();
   // Brokers report no damage in a topic that was deleted meanwhile.
-  const absl::Status exists = topic.has_value() ? access.brokers->Topic(*topic).status() : absl::OkStatus();
-  if (absl::IsNotFound(exists)) return FailBrokers(env, exists, *topic);
+  if (topic.has_value()) {
+    const absl::StatusOr<kafka::Topic> now = access.brokers->Topic(*topic);
+    if (absl::IsNotFound(now.status())) return FailBrokers(env, now.status(), *topic);
+    if (now.ok() && now->id != found->id)
+      return env.Refuse("topic " + *topic + " was deleted and created again meanwhile; run the command again");
+  }
   int code = kExitOk;
   bool intact = true;
   for (const auto& [id, result] : results) {

@@ -6,6 +6,7 @@
 
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/handlers/admin/brokers/damage.h"
 #include "broker/log/read_error.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/replication/replica_rewind.h"
@@ -213,6 +214,25 @@ TEST_F(TruncatedRecordsTest, B27ABadSectorIsRepairedFromTheLeader) {
   EXPECT_EQ(brokers_.State()->leader, BrokerId(2));
   EXPECT_EQ(brokers_.Log(1), written_);
   EXPECT_EQ(Adopt(1), WrittenFrom(3));
+}
+
+TEST_F(TruncatedRecordsTest, B27AVerificationReportsABadSectorUntilItIsRepaired) {
+  const auto unrepaired = [this](bool start) {
+    const handlers::DataParts parts{.image = &brokers_.at(2).image, .replicas = brokers_.at(2).replicas.get()};
+    std::string text;
+    for (const auto& replica : handlers::VerifyReplicas(parts, {.topic = "t", .start = start}).damaged) {
+      for (const auto& range : replica.ranges)
+        text += std::to_string(range.from_offset) + "-" + std::to_string(range.to_offset);
+    }
+    return text;
+  };
+  brokers_.disk(2).BreakSector(kFirstSegment, 0);
+  EXPECT_EQ(unrepaired(/*start=*/true), "");
+  brokers_.Run(absl::Seconds(2));
+  EXPECT_EQ(unrepaired(/*start=*/false), "0-3");
+  brokers_.Run(absl::Seconds(15));
+  EXPECT_EQ(unrepaired(/*start=*/false), "");
+  EXPECT_EQ(brokers_.Log(2), written_);
 }
 
 TEST_F(TruncatedRecordsTest, B27ALongReadErrorOnAllReplicasTruncatesNone) {
