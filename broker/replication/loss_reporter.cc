@@ -29,10 +29,14 @@ bool MayShareEntry(const cluster::Loss& a, const cluster::Loss& b) {
              std::tie(b.kind, b.broker, b.reason, b.acknowledged, b.possible);
 }
 
+bool IsGap(const cluster::Loss& report) {
+  return report.kind == cluster::kCorruptRecordsLoss && report.ranges.size() == 1;
+}
+
 // Each leader of a partition finds its gaps anew, and an entry has the id of only one of its reports. An acknowledged
 // entry does not count, because it may be about an earlier topic of the same name.
 bool ListsSameGap(const cluster::LossList& list, const cluster::Loss& report) {
-  if (report.kind != cluster::kCorruptRecordsLoss || report.ranges.size() != 1) return false;
+  if (!IsGap(report)) return false;
   const cluster::LostRange& gap = report.ranges.front();
   const auto covers = [&gap](const cluster::LostRange& listed) {
     return listed.partition == gap.partition && listed.from_offset <= gap.from_offset &&
@@ -46,7 +50,26 @@ bool ListsSameGap(const cluster::LossList& list, const cluster::Loss& report) {
 
 }  // namespace
 
+// A gap's id names only its end, because retention may raise its start. A gap that has grown downwards is a new loss.
+std::string LossReporter::IdOfGap(const cluster::Loss& report) {
+  Load();
+  const cluster::LostRange& gap = report.ranges.front();
+  int64_t grown_from = gap.end_offset;
+  const auto consider = [&](const cluster::Loss& earlier) {
+    for (const cluster::LostRange& range : earlier.ranges) {
+      if (earlier.kind == report.kind && range.partition == gap.partition && range.end_offset == gap.end_offset &&
+          range.from_offset > gap.from_offset)
+        grown_from = std::min(grown_from, range.from_offset);
+    }
+  };
+  for (const auto& [id, listed] : parts_.image->losses().entries()) consider(listed);
+  for (const auto& [id, entry] : entries_) consider(entry.loss);
+  return grown_from == gap.end_offset ? report.id
+                                      : cluster::LossId(report.kind, absl::StrCat(report.id, "/", grown_from));
+}
+
 bool LossReporter::Report(cluster::Loss loss) {
+  if (IsGap(loss)) loss.id = IdOfGap(loss);
   if (Remembers(loss.id)) return ids_.at(loss.id) <= durable_version_;
   Remember(loss.id);
   if (parts_.image->losses().entries().contains(loss.id) || ListsSameGap(parts_.image->losses(), loss)) return true;

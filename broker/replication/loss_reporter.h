@@ -75,6 +75,7 @@ class LossReporter final : public cluster::LossSink {
   void Load();
   void LoadLine(const std::string& line);
   std::string Encode() const;
+  std::string IdOfGap(const cluster::Loss& report);
   void AddId(const std::string& id);
   void AddEntry(Entry entry);
   void UpdateSoon();

@@ -401,6 +401,20 @@ TEST_F(LossTest, B32CorruptRecordsOfASoleReplicaStayAcknowledgedAfterARestart) {
   EXPECT_EQ(std::ranges::count(Settled(), "corrupt-records t-0 offsets 4 to 4"), 1);
 }
 
+TEST_F(LossTest, B32AGapThatGrowsDownwardsIsListedAgainOnce) {
+  Create({1});
+  MeetCorruption(1);
+  ASSERT_EQ(Settled(), Lines{"corrupt-records t-0 offsets 1 to 1"});
+  AcknowledgeAll();
+  brokers_.disk(1).FlipBit(kSegment, 500, 0);
+  std::string out;
+  ASSERT_TRUE(absl::IsDataLoss(brokers_.Replica(1)->log()->Read(0, 1, 4000, true, &out).status()));
+  EXPECT_EQ(std::ranges::count(Settled(), "corrupt-records t-0 offsets 0 to 1"), 1);
+  AcknowledgeAll();
+  Restart(1);
+  EXPECT_EQ(Settled().size(), 2U);
+}
+
 TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
   Create({1}, /*stored=*/false);
   brokers_.DeleteTopic("t");
