@@ -63,7 +63,8 @@ absl::Status CheckNewestStateIsReached(Environment& env, storage::FileSystem* fs
   return absl::OkStatus();
 }
 
-absl::Status VerifyDirectory(Environment& env, const std::string& directory, const Interrupts& interrupts) {
+absl::Status VerifyDirectory(Environment& env, const std::string& directory, bool downloaded,
+                             const Interrupts& interrupts) {
   storage::PosixFileSystem fs;
   SYNOD_ASSIGN_OR_RETURN(const std::vector<backup::ArchiveFile> files, backup::ListArchive(&fs, directory));
   std::optional<Progress> bar;
@@ -72,9 +73,15 @@ absl::Status VerifyDirectory(Environment& env, const std::string& directory, con
   bar.reset();
   for (const backup::ChainSummary& chain : chains) PrintChain(env, chain);
   SYNOD_RETURN_IF_ERROR(CheckNewestStateIsReached(env, &fs, directory, files, chains));
-  if (!fs.Exists(absl::StrCat(directory, "/", stores::kDownloadErrorsFile))) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat("the bucket had missing or damaged objects, so only the range above can be ",
-                                          "restored; --download lists them in the file ", stores::kDownloadErrorsFile));
+  if (fs.Exists(absl::StrCat(directory, "/", stores::kDownloadErrorsFile))) {
+    return absl::DataLossError(
+        absl::StrCat("the bucket had missing or damaged objects, so only the range above can be ",
+                     "restored; --download lists them in the file ", stores::kDownloadErrorsFile));
+  }
+  // Only whole entries are uploaded.
+  if (downloaded && std::ranges::any_of(chains, [](const backup::ChainSummary& chain) { return chain.torn_bytes > 0; }))
+    return absl::DataLossError("the last object of a log is truncated, so only the range above can be restored");
+  return absl::OkStatus();
 }
 
 absl::Status VerifyFile(Environment& env, const std::string& path, const Interrupts& interrupts) {
@@ -89,13 +96,18 @@ absl::Status VerifyFile(Environment& env, const std::string& path, const Interru
   return absl::OkStatus();
 }
 
+int VerificationCode(Environment& env, const absl::Status& status, const Interrupts& interrupts) {
+  if (status.ok()) return kExitOk;
+  return interrupts.interrupted() ? env.Interrupted("nothing was verified") : env.Fail(status);
+}
+
 }  // namespace
 
 int VerifyBackupPath(Environment& env, const std::string& path, const Interrupts& interrupts) {
-  const absl::Status status = storage::PosixFileSystem().IsDirectory(path) ? VerifyDirectory(env, path, interrupts)
-                                                                           : VerifyFile(env, path, interrupts);
-  if (status.ok()) return kExitOk;
-  return interrupts.interrupted() ? env.Interrupted("nothing was verified") : env.Fail(status);
+  const absl::Status status = storage::PosixFileSystem().IsDirectory(path)
+                                  ? VerifyDirectory(env, path, /*downloaded=*/false, interrupts)
+                                  : VerifyFile(env, path, interrupts);
+  return VerificationCode(env, status, interrupts);
 }
 
 int DownloadBucket(Environment& env, stores::ObjectStore* store, const std::string& directory,
@@ -115,13 +127,16 @@ int DownloadBucket(Environment& env, stores::ObjectStore* store, const std::stri
   if (!downloaded.ok()) return env.Fail(downloaded.status());
   int code = kExitOk;
   for (const std::string& damage : downloaded->damage) code = env.Fail(absl::DataLossError(damage));
+  const auto verify = [&](const std::string& archive) {
+    return VerificationCode(env, VerifyDirectory(env, archive, /*downloaded=*/true, interrupts), interrupts);
+  };
   for (const std::string& other : downloaded->other_lineages) {
     env.Notice(spool ? "the bucket also has backups of an earlier lineage"
                      : "the backups of an earlier lineage are in " + other);
-    code = std::max(code, VerifyBackupPath(env, other, interrupts));
+    code = std::max(code, verify(other));
     if (interrupts.interrupted()) return code;
   }
-  return std::max(code, VerifyBackupPath(env, path, interrupts));
+  return std::max(code, verify(path));
 }
 
 }  // namespace synod::cli

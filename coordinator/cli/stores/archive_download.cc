@@ -149,6 +149,7 @@ class ArchiveDownload {
       const std::string file_name = backup::ArchivePath("/", staged.chain, staged.number, staged.is_backup).substr(1);
       result_.damage.push_back(
           absl::StrCat(damage, ", so ", file_name, staged.path.empty() ? " is left out" : " may be incomplete"));
+      chain_of_damage_[result_.damage.back()] = staged.chain;
     }
     if (!staged.path.empty()) staged_.push_back(std::move(staged));
     return absl::OkStatus();
@@ -186,37 +187,44 @@ class ArchiveDownload {
     return size;
   }
 
-  absl::Status RecordDamage() {
-    const std::string path = absl::StrCat(directory_, "/", kDownloadErrorsFile);
-    if (result_.damage.empty()) return fs_->Exists(path) ? fs_->Remove(path) : absl::OkStatus();
+  absl::Status RecordDamage(const std::string& archive, const std::vector<std::string>& damage) {
+    const std::string path = absl::StrCat(archive, "/", kDownloadErrorsFile);
+    if (damage.empty()) return fs_->Exists(path) ? fs_->Remove(path) : absl::OkStatus();
     SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(fs_, path));
-    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, absl::StrJoin(result_.damage, "\n") + "\n"));
+    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, absl::StrJoin(damage, "\n") + "\n"));
     return created->Commit();
   }
 
   absl::StatusOr<DownloadedArchive> Finish(const StoredOwner& owner) {
-    SYNOD_RETURN_IF_ERROR(RecordDamage());
     std::optional<EnsembleId> current;
     if (!lineages_.empty()) current = lineages_.rbegin()->second;
     for (const auto& [chain, lineage] : lineages_) {
       if (absl::StrFormat("%016x", lineage.value()) == owner.lineage) current = lineage;
     }
-    std::set<std::string> others;
+    const auto archive_of = [&](uint64_t chain) {
+      const auto lineage = lineages_.find(chain);
+      const bool other = lineage != lineages_.end() && lineage->second != current;
+      return other ? LineageDirectory(directory_, lineage->second) : directory_;
+    };
+    std::map<std::string, std::vector<std::string>> damage = {{directory_, {}}};  // by archive
+    for (const auto& [chain, lineage] : lineages_) damage.try_emplace(archive_of(chain));
+    for (const std::string& line : result_.damage)
+      damage[chain_of_damage_.contains(line) ? archive_of(chain_of_damage_.at(line)) : directory_].push_back(line);
+    for (const auto& [archive, lines] : damage) {
+      SYNOD_RETURN_IF_ERROR(fs_->CreateDirectories(archive));
+      SYNOD_RETURN_IF_ERROR(RecordDamage(archive, lines));
+      if (archive != directory_) result_.other_lineages.push_back(archive);
+    }
     // The newest first: if this is killed, a restore finds the newest state or none.
     for (const backup::ArchiveFile& file : std::views::reverse(staged_)) {
-      const auto lineage = lineages_.find(file.chain);
-      const bool other = lineage != lineages_.end() && lineage->second != current;
-      const std::string archive = other ? LineageDirectory(directory_, lineage->second) : directory_;
-      if (other && others.insert(archive).second) SYNOD_RETURN_IF_ERROR(fs_->CreateDirectories(archive));
       SYNOD_RETURN_IF_ERROR(
-          fs_->Rename(file.path, backup::ArchivePath(archive, file.chain, file.number, file.is_backup)));
+          fs_->Rename(file.path, backup::ArchivePath(archive_of(file.chain), file.chain, file.number, file.is_backup)));
     }
-    for (const std::string& archive : others) SYNOD_RETURN_IF_ERROR(fs_->SyncDirectory(archive));
+    for (const std::string& archive : result_.other_lineages) SYNOD_RETURN_IF_ERROR(fs_->SyncDirectory(archive));
     SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> unused, fs_->List(staging_));
     for (const std::string& name : unused) SYNOD_RETURN_IF_ERROR(fs_->Remove(absl::StrCat(staging_, "/", name)));
     SYNOD_RETURN_IF_ERROR(fs_->RemoveDirectory(staging_));
     SYNOD_RETURN_IF_ERROR(fs_->SyncDirectory(directory_));
-    result_.other_lineages.assign(others.begin(), others.end());
     return result_;
   }
 
@@ -225,8 +233,9 @@ class ArchiveDownload {
   const std::string directory_, staging_;
   const ArchiveProgress& progress_;
   uint64_t parts_ = 0, parts_done_ = 0;
-  std::vector<backup::ArchiveFile> staged_;  // with their paths in the staging directory
-  std::map<uint64_t, EnsembleId> lineages_;  // by chain
+  std::vector<backup::ArchiveFile> staged_;          // with their paths in the staging directory
+  std::map<uint64_t, EnsembleId> lineages_;          // by chain
+  std::map<std::string, uint64_t> chain_of_damage_;  // for the entries of result_.damage that concern one
   DownloadedArchive result_;
 };
 

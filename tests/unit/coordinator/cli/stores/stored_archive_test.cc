@@ -225,6 +225,22 @@ TEST_F(StoredArchiveTest, P7ACloneIsRefusedUntilItTakesOverAndBothLineagesCanBeR
   EXPECT_EQ(Newest(), Reached(1, 11));
 }
 
+TEST_F(StoredArchiveTest, P6DamageIsRecordedInTheDirectoryOfItsLineage) {
+  const auto follower = FollowForNineHours();
+  for (int i = 0; i < 3; ++i) {
+    AddEntry(*follower);
+    ASSERT_EQ(Upload(*follower), absl::OkStatus());
+  }
+  const std::vector<std::string> parts = bucket_.Names(".log/");
+  ArchivedEnsemble clone{.id = 2, .lineage = 2, .founded_ms = now_ms_ + 1, .index = 4};
+  ASSERT_EQ(BackUpOnce(&clone, /*take_over=*/true), absl::OkStatus());
+  bucket_.objects.erase(parts[parts.size() - 2]);
+  ASSERT_EQ(Download().value().damage.size(), 1U);
+  const std::string directory = Downloads();
+  EXPECT_TRUE(fs_.Exists(LineageDirectory(directory, EnsembleId(1)) + "/" + kDownloadErrorsFile));
+  EXPECT_FALSE(fs_.Exists(directory + "/" + kDownloadErrorsFile));
+}
+
 TEST_F(StoredArchiveTest, P7ARestoredEnsembleContinuesOnlyIfItsOriginalHasStoredNothingSince) {
   for (const bool as_release_04 : {false, true}) {
     bucket_.objects.clear();
