@@ -10,7 +10,7 @@ from tests.compatibility.harness import TIMEOUT, Cluster, equal, eventually, fou
 from tests.compatibility.kafka_client import Kafka, batch
 from tests.compatibility.kafka_members import LASTING_MEMBERS, Member, Producer
 from tests.compatibility.stored_znodes import SUPER, digest, synod
-from tests.console.schema_registry import LOGIN, Registry
+from tests.harness.schema_registry import LOGIN, Registry
 
 BASE_PORT = 12600
 TOPIC, GROUP = "sample", "group"

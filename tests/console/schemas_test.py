@@ -11,11 +11,11 @@ import types
 from pathlib import Path
 
 from tests import CLIENTS, ROOT
-from tests.console.schema_registry import LOGIN, Registry
 from tests.console.topics_test import create, produce
 from tests.harness.browser import Browser, Keys, checked
 from tests.harness.console_api import WRITE, Api, check, equal, eventually, main, run
 from tests.harness.pki import Authority
+from tests.harness.schema_registry import LOGIN, Registry
 
 WRITTEN = {
     "avro": ['{"id":4611686018427387905,"amount":"-12345678901234567890.05","state":"PAID","address":{"city":"Zürich"},'

@@ -21,9 +21,9 @@ from kafka.structs import OffsetAndMetadata
 from kazoo.client import KazooClient
 from kazoo.exceptions import KazooException
 
-from tests.console.schema_registry import LOGIN, Registry
 from tests.harness.browser import NARROW, WIDE, Browser
 from tests.harness.console_api import WRITE, Site
+from tests.harness.schema_registry import LOGIN, Registry
 
 CONFIG = "/config/checkout"
 PAGES = {
