@@ -7,6 +7,7 @@ from confluent_kafka import AcknowledgeType, ShareConsumer
 
 from tests import BIN
 from tests.chaos.operating.sites import IDS
+from tests.harness.hosts import run
 from tests.harness.kafka_sites import wait
 
 
@@ -76,7 +77,12 @@ def the_only_copy_of_a_record_is_corrupt(campaign):
 def expire(site, topic):
     site.command("produce", topic, "unseen")
     site.command("topic", "alter", topic, "--config", "retention.ms=1")
-    wait(lambda: not site.values(topic), f"the records of {topic} have expired")
+
+    def is_empty():
+        # The command fails if the records expire while it reads them.
+        done = run("synod", *site.options(), "consume", topic, "--until-end", code=None)
+        return (done.returncode, done.stdout) == (0, "")
+    wait(is_empty, f"the records of {topic} have expired")
     site.command("topic", "alter", topic, "--config", "retention.ms=7d")
 
 
