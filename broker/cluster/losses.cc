@@ -21,6 +21,10 @@ absl::StatusOr<LostRange> ReadLostRange(const Parsed& json) {
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "partition", &range.partition.partition));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "from_offset", &range.from_offset));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "end_offset", &range.end_offset));
+  if (Member(json, "topic_id") == nullptr) return range;
+  std::string topic_id;
+  SYNOD_RETURN_IF_ERROR(ReadText(json, "topic_id", &topic_id));
+  if (!TopicId::Parse(topic_id, &range.topic_id)) return Wrong("\"topic_id\" is not a topic id");
   return range;
 }
 
@@ -49,6 +53,7 @@ std::string EncodeLoss(const Loss& loss) {
                       {"partition", range.partition.partition},
                       {"from_offset", range.from_offset},
                       {"end_offset", range.end_offset}});
+    if (!range.topic_id.empty()) ranges.back()["topic_id"] = range.topic_id.ToString();
   }
   Json json = {{"version", 1},
                {"kind", loss.kind},

@@ -39,6 +39,7 @@ struct LostRange {
   TopicPartition partition;
   int64_t from_offset = -1;  // the first one; -1: unknown
   int64_t end_offset = -1;   // after the last one; -1: unknown
+  TopicId topic_id = {};     // only of corrupt records, and not from release 0.5
   bool operator==(const LostRange&) const = default;
 };
 

@@ -33,16 +33,25 @@ bool IsGap(const cluster::Loss& report) {
   return report.kind == cluster::kCorruptRecordsLoss && report.ranges.size() == 1;
 }
 
+// Whether both end at the same record. A topic that is created again has other records, but an undeleted one has the
+// same under a new id.
+bool EndsAtSameRecord(const cluster::LostRange& listed, const cluster::LostRange& gap,
+                      const cluster::ClusterImage& image) {
+  if (listed.partition != gap.partition || listed.end_offset != gap.end_offset) return false;
+  if (listed.topic_id.empty() || listed.topic_id == gap.topic_id) return true;
+  const cluster::KeptTopic* const kept = image.kept(listed.topic_id);
+  return kept != nullptr && kept->new_id == gap.topic_id;
+}
+
 // Each leader of a partition finds its gaps anew, and an entry has the id of only one of its reports. An acknowledged
-// entry does not count, because it may be about an earlier topic of the same name.
-bool ListsSameGap(const cluster::LossList& list, const cluster::Loss& report) {
+// entry does not count, because one without a topic id may be about an earlier topic of the same name.
+bool ListsSameGap(const cluster::ClusterImage& image, const cluster::Loss& report) {
   if (!IsGap(report)) return false;
   const cluster::LostRange& gap = report.ranges.front();
-  const auto covers = [&gap](const cluster::LostRange& listed) {
-    return listed.partition == gap.partition && listed.from_offset <= gap.from_offset &&
-           listed.end_offset == gap.end_offset;
+  const auto covers = [&](const cluster::LostRange& listed) {
+    return EndsAtSameRecord(listed, gap, image) && listed.from_offset <= gap.from_offset;
   };
-  return std::ranges::any_of(list.entries(), [&](const auto& entry) {
+  return std::ranges::any_of(image.losses().entries(), [&](const auto& entry) {
     const cluster::Loss& listed = entry.second;
     return listed.kind == report.kind && !listed.acknowledged && std::ranges::any_of(listed.ranges, covers);
   });
@@ -57,7 +66,7 @@ std::string LossReporter::IdOfGap(const cluster::Loss& report) {
   int64_t grown_from = gap.end_offset;
   const auto consider = [&](const cluster::Loss& earlier) {
     for (const cluster::LostRange& range : earlier.ranges) {
-      if (earlier.kind == report.kind && range.partition == gap.partition && range.end_offset == gap.end_offset &&
+      if (earlier.kind == report.kind && EndsAtSameRecord(range, gap, *parts_.image) &&
           range.from_offset > gap.from_offset)
         grown_from = std::min(grown_from, range.from_offset);
     }
@@ -72,7 +81,7 @@ bool LossReporter::Report(cluster::Loss loss) {
   if (IsGap(loss)) loss.id = IdOfGap(loss);
   if (Remembers(loss.id)) return ids_.at(loss.id) <= durable_version_;
   Remember(loss.id);
-  if (parts_.image->losses().entries().contains(loss.id) || ListsSameGap(parts_.image->losses(), loss)) return true;
+  if (parts_.image->losses().entries().contains(loss.id) || ListsSameGap(*parts_.image, loss)) return true;
   // Once a gap is accepted, nothing else tells where it was. Half of the list stays free for other losses.
   const bool needs_offsets =
       loss.kind == cluster::kCorruptRecordsLoss && entries_.size() < cluster::LossList::kMaxEntries / 2;

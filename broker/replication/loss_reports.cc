@@ -102,9 +102,9 @@ void ReportOutdatedDisk(const Partition& partition, const std::string& event) {
 
 bool ReportCorruptRecords(const Partition& partition, int64_t from, int64_t end, bool accepted) {
   // Retention may raise `from`.
-  cluster::Loss loss =
-      LossAt(cluster::kCorruptRecordsLoss, kNoBroker, partition.topic_id(), {partition.name(), from, end},
-             absl::StrCat(partition.log()->EpochAt(end - 1).value(), "/", end));
+  const cluster::LostRange gap{partition.name(), from, end, partition.topic_id()};
+  cluster::Loss loss = LossAt(cluster::kCorruptRecordsLoss, kNoBroker, gap.topic_id, gap,
+                              absl::StrCat(partition.log()->EpochAt(end - 1).value(), "/", end));
   loss.broker = partition.directory()->broker();
   // The reason names no topic, so that the gaps of one disk share an entry of the list.
   loss.reason = absl::StrCat("synced records in ", partition.directory()->path(),

@@ -73,7 +73,7 @@ TEST_F(LossListTest, B32AFullListDropsAcknowledgedEntriesFirstAndThenCounts) {
 }
 
 TEST(LossCodec, B32KeepsEveryFieldAndTakesGarbageForALoss) {
-  const cluster::Loss loss{"id", "kind", BrokerId(2), 17, "why \"\n", {{{"t", 1}, 2, 3}}, 4, true, 5};
+  const cluster::Loss loss{"id", "kind", BrokerId(2), 17, "why \"\n", {{{"t", 1}, 2, 3, TopicId{{7}}}}, 4, true, 5};
   EXPECT_EQ(*cluster::DecodeLoss("id", cluster::EncodeLoss(loss), 5), loss);
   for (const char* data : {"", "{", "[]", R"({"acknowledged":true})"}) {
     const cluster::Loss garbled = cluster::DecodeLossOrUnreadable("id", data, 0);

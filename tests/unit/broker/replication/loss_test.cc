@@ -415,6 +415,15 @@ TEST_F(LossTest, B32AGapThatGrowsDownwardsIsListedAgainOnce) {
   EXPECT_EQ(Settled().size(), 2U);
 }
 
+TEST_F(LossTest, B32TheSameGapInARecreatedTopicIsListedToo) {
+  for (int life = 1; life <= 2; ++life) {
+    Create({1});
+    MeetCorruption(1);
+    EXPECT_EQ(Settled(), Lines(life, "corrupt-records t-0 offsets 1 to 1"));
+    brokers_.DeleteTopic("t");
+  }
+}
+
 TEST_F(LossTest, B32ATopicThatVanishesIsALossAndADeletedOneIsNot) {
   Create({1}, /*stored=*/false);
   brokers_.DeleteTopic("t");
