@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 from kafka.record._crc32c import crc
+from kazoo.client import KazooClient
 
 from tests import BIN
 from tests.harness.console_api import Api
@@ -202,6 +203,32 @@ def test_a_tenant_cannot_fill_the_ensemble_with_records(cluster):
     cluster.site.synod("set", f"{ROOT}/topics%2Fapp-00000000", "x" * 8192)
     as_admin(cluster, "rm", "-R", ROOT)
     cluster.site.synod("rm", "-R", "/app")
+
+
+def test_nested_chroots_a_multi_and_pipelining_add_no_records_and_displace_none(cluster):
+    def count(prefix):
+        return sum(name.startswith(prefix) for name in as_admin(cluster, "ls", ROOT).stdout.split())
+
+    as_admin(cluster, "create", "-p", f"{ROOT}/a")
+    for chroot in [f"/tenants/a/{number}" for number in range(20)] + ["/tenants/b", "/app"]:
+        cluster.site.synod("create", "-p", f"{chroot}/brokers/ids")
+    as_admin(cluster, "quota", "set", "/tenants/a", "--count", 1000)
+    cluster.site.synod("multi", *[f"create {ROOT}/topics%2Fapp-{number:08x}" for number in range(66)], code=1)
+    client = KazooClient(hosts=cluster.site.connect_string())
+    client.start()
+    try:
+        creates = [client.create_async(f"{ROOT}/topics%2Ftenants%2Fa%2F{number % 20}-{number:08x}") for number in range(1200)]
+        for create in creates:
+            create.wait()
+    finally:
+        client.stop()
+    assert 100 <= count("topics%2Ftenants%2Fa") <= 114
+    cluster.site.synod("create", f"{ROOT}/topics%2Ftenants%2Fb-00000000", "store=tenant-b")
+    wait(lambda: "tenant-b" in cluster.servers[0].page("/metrics"), "the metrics show the other tenant's record")
+    as_admin(cluster, "rm", "-R", ROOT)
+    as_admin(cluster, "quota", "rm", "/tenants/a")
+    for path in "/tenants", "/app":
+        cluster.site.synod("rm", "-R", path)
 
 
 def test_a_backup_is_known_by_its_store_and_takes_over_its_record_of_release_0_5(cluster):

@@ -15,6 +15,8 @@ namespace synod::backup_records {
 inline constexpr char kRootPath[] = "/zookeeper/backups";
 // For each Subject. No backup adds a record beyond this number, and the servers read no more.
 inline constexpr size_t kRecordsMax = 64;
+// Of all subjects together. The servers read no more.
+inline constexpr size_t kAllRecordsMax = 16 * kRecordsMax;
 // Record::Encode stays below it.
 inline constexpr size_t kEncodedBytesMax = 8 << 10;
 

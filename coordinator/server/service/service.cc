@@ -83,7 +83,7 @@ struct Service::Impl {
   SessionWatches watches{{config, clock, state, metrics, load, connections, resources.watch_bytes}};
   ConnectionLifecycle lifecycle{
       {config, host, metrics, connections, liveness, flow, leader, watches, auditor, migration, resources, detached}};
-  WriteEncoder encoder{{config, state, metrics}};
+  WriteEncoder encoder{{config, clock, state, metrics}};
   ReadTurns turns{{config, host, scope, *buffers}, [this](const ReadScheduler::Reader& reader) { OnReadTurn(reader); }};
   SessionResponder responder{{config, state, metrics, load, quorum, watches, lifecycle, turns, auditor}};
   SessionWriter writer{{config, clock, state, metrics, load, flow, leader, lifecycle, encoder, auditor}};

@@ -23,8 +23,8 @@ bool IsOfBackupRecords(std::string_view path) { return IsAtOrBelow(path, backup_
 class SystemZnodeRules {
  public:
   SystemZnodeRules(const access::IdentitySet& caller, const access::Policy& policy,
-                   const statemachine::StateMachine& state)
-      : caller_(caller), policy_(policy), state_(state) {}
+                   const statemachine::StateMachine& state, BackupRecordLimit* record_limit)
+      : caller_(caller), policy_(policy), state_(state), record_limit_(*record_limit) {}
 
   template <typename Op>
   Limit operator()(const Op& op) const {
@@ -66,7 +66,8 @@ class SystemZnodeRules {
 
   template <typename Op>
   Limit OfBackupRecords(const Op& op) const {
-    return IsOpenToCaller(op) ? Limit::kNone : Require(backup_records::kRootPath, Limit::kBackupRecords);
+    const Limit limit = Require(backup_records::kRootPath, Limit::kBackupRecords);
+    return limit == Limit::kNone || IsOpenToCaller(op) ? Limit::kNone : limit;
   }
 
   // The record of a backup of topics is protected as well as the znodes of its brokers. No quota covers it, so its
@@ -85,8 +86,7 @@ class SystemZnodeRules {
     if (ParentPath(op.path) != backup_records::kRootPath) return false;
     const std::optional<backup_records::Subject> subject = backup_records::SubjectOf(BaseName(op.path));
     if (!subject.has_value() || !subject->topics || !MayChangeBrokersUnder(subject->chroot)) return false;
-    // One too many is allowed, because a backup creates its new record before it deletes the old one.
-    return !kCreates || state_.tree().Has(op.path) || RecordsOf(*subject) <= backup_records::kRecordsMax;
+    return !kCreates || record_limit_.Admit(BaseName(op.path), *subject, state_.tree());
   }
 
   bool MayChangeBrokersUnder(const std::string& chroot) const {
@@ -94,19 +94,6 @@ class SystemZnodeRules {
     return state_.tree().GetAcl(access::Caller::Unrestricted(), chroot + "/brokers/ids", &id, nullptr, nullptr) ==
                tree::Error::kOk &&
            state_.CallerOf(caller_).Allows(id, access::kCreate);
-  }
-
-  size_t RecordsOf(const backup_records::Subject& subject) const {
-    const std::string prefix = backup_records::NamePrefix(subject);
-    std::vector<tree::PageEntry> entries;
-    bool more = false;
-    tree::Stat root;
-    const tree::PageArgs page{.path = backup_records::kRootPath, .prefix = prefix};
-    if (state_.tree().ListPage(access::Caller::Unrestricted(), page, &entries, &more, &root) != tree::Error::kOk)
-      return 0;
-    return static_cast<size_t>(std::ranges::count_if(entries, [&subject](const tree::PageEntry& entry) {
-      return backup_records::SubjectOf(entry.name) == subject;
-    }));
   }
 
   // Until adminUsers is set, whoever secures an ensemble restricts "/" as an ordinary client, as in ZooKeeper.
@@ -132,6 +119,7 @@ class SystemZnodeRules {
   const access::IdentitySet& caller_;
   const access::Policy& policy_;
   const statemachine::StateMachine& state_;
+  BackupRecordLimit& record_limit_;
 };
 
 // The topmost quota znode above `path` whose children the caller may not learn; empty if there is none.
@@ -147,8 +135,8 @@ std::string_view UnlistableQuotaAbove(std::string_view path, const access::Calle
 }  // namespace
 
 Limit SystemZnodeLimit(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy,
-                       const statemachine::StateMachine& state) {
-  return std::visit(SystemZnodeRules(caller, policy, state), operation);
+                       const statemachine::StateMachine& state, BackupRecordLimit* record_limit) {
+  return std::visit(SystemZnodeRules(caller, policy, state, record_limit), operation);
 }
 
 bool ReclaimsSystemZnode(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy) {

@@ -12,6 +12,7 @@
 
 #include "coordinator/access/caller.h"
 #include "coordinator/access/policy.h"
+#include "coordinator/server/service/backup_record_limit.h"
 #include "coordinator/server/service/request.h"
 #include "coordinator/server/service/writes.h"
 #include "coordinator/state/statemachine/state_machine.h"
@@ -23,7 +24,7 @@ inline bool GuardsQuotas(const access::Policy& policy) { return policy.enforced(
 
 // The rule that forbids this write to `caller`, or Limit::kNone.
 Limit SystemZnodeLimit(const Operation& operation, const access::IdentitySet& caller, const access::Policy& policy,
-                       const statemachine::StateMachine& state);
+                       const statemachine::StateMachine& state, BackupRecordLimit* record_limit);
 
 // Whether the write is an administrator's setAcl of "/", /zookeeper or a quota znode, or any write of
 // theirs to the records of backups. No ACL may prevent these.

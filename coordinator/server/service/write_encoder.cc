@@ -23,11 +23,11 @@ bool MayCreateEphemeral(const Operation& operation) {
 }  // namespace
 
 std::optional<tree::Error> WriteEncoder::Validate(const Operation& operation, const access::IdentitySet& caller,
-                                                  Limit* limit) const {
+                                                  Limit* limit) {
   if (std::optional<tree::Error> refusal = RefusalOf(operation, deps_.config.max_data_bytes)) return refusal;
   *limit = CreatesTooDeep(operation, deps_.state.tree())
                ? Limit::kPathDepth
-               : SystemZnodeLimit(operation, caller, deps_.config.policy, deps_.state);
+               : SystemZnodeLimit(operation, caller, deps_.config.policy, deps_.state, &record_limit_);
   return *limit == Limit::kNone ? std::nullopt : std::optional(ErrorOfLimit(*limit));
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "coordinator/server/service/active_session.h"
+#include "coordinator/server/service/backup_record_limit.h"
 #include "coordinator/server/service/service_metrics.h"
 #include "coordinator/server/service/writes.h"
 
@@ -16,14 +17,14 @@ class WriteEncoder {
  public:
   struct Dependencies {
     const ServiceConfig& config;
+    const Clock& clock;
     const statemachine::StateMachine& state;
     ServiceMetrics& metrics;
   };
   explicit WriteEncoder(const Dependencies& deps) : deps_(deps) {}
 
   // The error, if the write must not reach the log.
-  std::optional<tree::Error> Validate(const Operation& operation, const access::IdentitySet& caller,
-                                      Limit* limit) const;
+  std::optional<tree::Error> Validate(const Operation& operation, const access::IdentitySet& caller, Limit* limit);
   // An invalid write is encoded as its refusal, because it still uses up its sequence number (S2).
   // `exempt`: as Tenancy::exempt. The operation of an invalid write is left as it is.
   std::string EncodeForSession(const ActiveSession& session, Sequence sequence, Operation& operation, bool exempt,
@@ -36,6 +37,7 @@ class WriteEncoder {
   void SetOperation(Operation&& operation, const access::IdentitySet& caller, Limit* limit);
 
   const Dependencies deps_;
+  BackupRecordLimit record_limit_{&deps_.clock};
   statemachine::Command command_;  // reused, to save allocations
 };
 

@@ -121,14 +121,13 @@ bool Inspector::MayRead(const access::IdentitySet& who, std::string_view path) c
 
 backup_records::RecordedBackups Inspector::Backups(const std::string& chroot) const {
   using backup_records::Subject;
-  constexpr size_t kReadMax = 16 * backup_records::kRecordsMax;
   backup_records::RecordedBackups recorded;
   if (!deps_.state.loaded()) return recorded;
   const auto read = [&](const std::optional<Subject>& only) {
     const std::string prefix = only ? backup_records::NamePrefix(*only) : "";
     const tree::PageArgs page{.path = backup_records::kRootPath,
                               .prefix = prefix,
-                              .limit = kReadMax,
+                              .limit = backup_records::kAllRecordsMax,
                               .bytes_max = SIZE_MAX,
                               .with_stat = true,
                               .with_data = true};
