@@ -119,6 +119,8 @@ def test_an_archiver_outlasts_a_full_bucket_and_a_later_refusal_and_damage_leave
     last = bucket.objects[logs[-1]]
     bucket.objects[logs[-1]] = last[:-1]
     assert "is truncated" in run("synod", "backup", *store, "--verify", code=1).stderr
+    run("synod", "backup", *store, "--download", f"{site.path}/truncated", code=1)
+    assert "download-errors" in (restored := restore("truncated")).stdout + restored.stderr
     bucket.objects[logs[-1]] = last[:-1] + bytes([last[-1] ^ 1])
     advice = run("synod", "backup", *store, "--download", f"{site.path}/flipped", code=1).stderr.split()[-2:]
     assert advice[0] == "--to-zxid" and " ".join(advice) in restore("flipped", code=1).stderr

@@ -79,8 +79,12 @@ absl::Status VerifyDirectory(Environment& env, const std::string& directory, boo
                      "restored; --download lists them in the file ", stores::kDownloadErrorsFile));
   }
   // Only whole entries are uploaded.
-  if (downloaded && std::ranges::any_of(chains, [](const backup::ChainSummary& chain) { return chain.torn_bytes > 0; }))
-    return absl::DataLossError("the last object of a log is truncated, so only the range above can be restored");
+  const auto torn = [](const backup::ChainSummary& chain) { return chain.torn_bytes > 0; };
+  if (downloaded && std::ranges::any_of(chains, torn)) {
+    const std::string damage = "the last object of a log is truncated";
+    SYNOD_RETURN_IF_ERROR(stores::RecordDownloadErrors(&fs, directory, {damage}));
+    return absl::DataLossError(damage + ", so only the range above can be restored");
+  }
   return absl::OkStatus();
 }
 

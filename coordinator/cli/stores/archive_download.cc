@@ -187,14 +187,6 @@ class ArchiveDownload {
     return size;
   }
 
-  absl::Status RecordDamage(const std::string& archive, const std::vector<std::string>& damage) {
-    const std::string path = absl::StrCat(archive, "/", kDownloadErrorsFile);
-    if (damage.empty()) return fs_->Exists(path) ? fs_->Remove(path) : absl::OkStatus();
-    SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(fs_, path));
-    SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, absl::StrJoin(damage, "\n") + "\n"));
-    return created->Commit();
-  }
-
   absl::StatusOr<DownloadedArchive> Finish(const StoredOwner& owner) {
     std::optional<EnsembleId> current;
     if (!lineages_.empty()) current = lineages_.rbegin()->second;
@@ -212,7 +204,7 @@ class ArchiveDownload {
       damage[chain_of_damage_.contains(line) ? archive_of(chain_of_damage_.at(line)) : directory_].push_back(line);
     for (const auto& [archive, lines] : damage) {
       SYNOD_RETURN_IF_ERROR(fs_->CreateDirectories(archive));
-      SYNOD_RETURN_IF_ERROR(RecordDamage(archive, lines));
+      SYNOD_RETURN_IF_ERROR(RecordDownloadErrors(fs_, archive, lines));
       if (archive != directory_) result_.other_lineages.push_back(archive);
     }
     // The newest first: if this is killed, a restore finds the newest state or none.
@@ -240,6 +232,15 @@ class ArchiveDownload {
 };
 
 }  // namespace
+
+absl::Status RecordDownloadErrors(storage::FileSystem* fs, const std::string& archive,
+                                  const std::vector<std::string>& damage) {
+  const std::string path = absl::StrCat(archive, "/", kDownloadErrorsFile);
+  if (damage.empty()) return fs->Exists(path) ? fs->Remove(path) : absl::OkStatus();
+  SYNOD_ASSIGN_OR_RETURN(const auto created, backup::PrivateFile::Create(fs, path));
+  SYNOD_RETURN_IF_ERROR(created->file()->WriteAt(0, absl::StrJoin(damage, "\n") + "\n"));
+  return created->Commit();
+}
 
 std::string LineageDirectory(const std::string& directory, EnsembleId lineage) {
   return absl::StrFormat("%s%slineage-%016x", directory, directory.ends_with('/') ? "" : "/", lineage.value());

@@ -13,6 +13,9 @@ namespace synod::stores {
 
 // The file in which a download leaves its `damage`, for --verify and --restore.
 inline constexpr char kDownloadErrorsFile[] = "download-errors";
+// Writes that file in the directory `archive`, or removes it if there is no damage.
+absl::Status RecordDownloadErrors(storage::FileSystem* fs, const std::string& archive,
+                                  const std::vector<std::string>& damage);
 
 // The subdirectory of an archive for the chains of a lineage that another has taken over from.
 std::string LineageDirectory(const std::string& directory, EnsembleId lineage);
