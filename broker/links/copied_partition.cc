@@ -22,8 +22,14 @@ constexpr absl::Duration kLongEmpty = absl::Minutes(1);
 
 LocalLog LocalLogOf(const replication::Partition& partition) {
   const log::PartitionLog& log = *partition.log();
-  return {log.start_offset(), log.end_offset(),  partition.high_watermark(),
-          log.last_epoch(),   partition.epoch(), log.settings().compact ? log.settings().delete_retention_ms : -1};
+  const cluster::LinkedTopic* const topic = partition.directory()->image().links().Following(partition.topic_id());
+  return {.start = log.start_offset(),
+          .end = log.end_offset(),
+          .high_watermark = partition.high_watermark(),
+          .last_epoch = log.last_epoch(),
+          .own_epoch = partition.epoch(),
+          .tombstone_ms = log.settings().compact ? log.settings().delete_retention_ms : -1,
+          .stale_before_ms = topic == nullptr ? 0 : topic->stale_before_ms};
 }
 
 }  // namespace
@@ -177,11 +183,12 @@ void CopiedPartition::FollowStart(int64_t start, int64_t deleted_below) {
 bool CopiedPartition::Misses(const LocalLog& log) const {
   const cluster::LinkedTopic* const topic = context_.image->links().Following(topic_id_);
   if (topic == nullptr || log.start < log.end) return true;
-  // An empty log begins where the source does: in a first copy, after a rewind, or when it was attached.
-  const cluster::LinkedPartition permit = topic->partition(name_.partition);
-  if (permit.rewind_offset >= 0 || (permit.restart_epoch != kNoEpoch && log.end == 0)) return false;
+  // An empty log begins where the source does if it was attached, or has yet to follow the source from offset 0.
   if (topic->since_ms == 0 && cursor_.state().unconfirmed) return false;
-  return log.end > 0 || cursor_.state().current_ms > topic->since_ms;
+  if (log.end > 0) return true;
+  // A cut empties the log if compaction has passed it. The stored time is then that of the former log.
+  const bool emptied = topic->partition(name_.partition).rewind_offset > 0;
+  return !emptied && cursor_.state().current_ms > topic->since_ms;
 }
 
 bool CopiedPartition::FollowsFromZero(const cluster::LinkedTopic& topic) const {

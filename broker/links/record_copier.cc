@@ -109,8 +109,9 @@ void RecordCopier::StoreStates() {
       wanted.rewind_offset = -1;
     }
     const int64_t step_ms = std::max(settings.delete_retention_ms / 32, kStoredTimeStepMsMin);
-    if (settings.compact && own.current_ms - std::max(stored.current_ms, topic->since_ms) > step_ms)
-      wanted.current_ms = own.current_ms;
+    const int64_t stored_ms = std::max(stored.current_ms, topic->since_ms);
+    const bool looks_stale = stored_ms < topic->stale_before_ms && topic->stale_before_ms <= own.current_ms;
+    if (settings.compact && (own.current_ms - stored_ms > step_ms || looks_stale)) wanted.current_ms = own.current_ms;
     if (stored.current_ms <= topic->since_ms && partition->FollowsFromZero(*topic)) wanted.current_ms = own.current_ms;
     if (wanted != stored)
       changed.try_emplace(partition->topic_id(), *topic).first->second.partitions[name.partition] = wanted;

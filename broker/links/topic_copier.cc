@@ -225,15 +225,30 @@ void TopicCopier::ChangeSettings(const std::string& name, const cluster::ConfigT
   if (WithCopiedSettings(own, settings) == own) return;
   const std::string path = cluster::TopicConfigPath(name);
   const TopicId id = context_.image->topic(name)->id;
-  context_.store->Read({path}, Then([this, name, id, path, settings](const cluster::Store::Values& values) {
-                         if (!values.has_value() || !values->front().has_value() || context_.Following(name) == nullptr)
-                           return;
-                         const cluster::Value& stored = *values->front();
-                         const std::string data =
-                             cluster::EncodeConfig(WithCopiedSettings(cluster::SalvageConfig(stored.data), settings));
-                         Commit(name, {cluster::Write::Set(path, data, stored.version),
-                                       cluster::Write::Check(cluster::LinkedTopicPath(id), -1)});
-                       }));
+  auto write = [this, name, id, path, settings](const cluster::Store::Values& values) {
+    if (!values.has_value() || !values->front().has_value() || context_.Following(name) == nullptr ||
+        context_.image->topic(name)->id != id)
+      return;
+    const cluster::Value& stored = *values->front();
+    const cluster::ConfigText before = cluster::SalvageConfig(stored.data),
+                              after = WithCopiedSettings(before, settings);
+    Commit(name, {cluster::Write::Set(path, cluster::EncodeConfig(after), stored.version),
+                  NoteTombstoneRetention(name, before, after)});
+  };
+  context_.store->Read({path}, Then(std::move(write)));
+}
+
+cluster::Write TopicCopier::NoteTombstoneRetention(const std::string& name, const cluster::ConfigText& before,
+                                                   const cluster::ConfigText& after) const {
+  const std::string path = cluster::LinkedTopicPath(context_.image->topic(name)->id);
+  const TopicSettings former = context_.config->SettingsWith(before);
+  if (!former.compact || context_.config->SettingsWith(after).delete_retention_ms <= former.delete_retention_ms)
+    return cluster::Write::Check(path, -1);
+  cluster::LinkedTopic linked = *context_.Following(name);
+  // Half of it, as in MayMissTombstone.
+  linked.stale_before_ms =
+      std::max(linked.stale_before_ms, context_.clock->WallMillis() - former.delete_retention_ms / 2);
+  return cluster::Write::Set(path, EncodeLinkedTopic(linked), linked.version);
 }
 
 // After a conflict, the next round looks again.

@@ -44,6 +44,9 @@ class TopicCopier final : public Duty {
   void RaiseFloor(const std::string& name, cluster::LinkedTopic linked, const SourceTopic& source);
   void AddPartitions(const std::string& name, size_t count);
   void ChangeSettings(const std::string& name, const cluster::ConfigText& settings);
+  // The write of the linked topic's znode that goes with a change of its settings.
+  cluster::Write NoteTombstoneRetention(const std::string& name, const cluster::ConfigText& before,
+                                        const cluster::ConfigText& after) const;
   void Commit(const std::string& name, std::vector<cluster::Write> writes);
 
   const AclCopier& acls_;

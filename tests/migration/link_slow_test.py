@@ -68,7 +68,8 @@ def test_a_restore_and_a_follower_outlast_their_timeouts(site):
 
 @pytest.fixture(name="sites", scope="module")
 def two_sites(tmp_path_factory):
-    path, quick = tmp_path_factory.mktemp("sites"), {"synod.link.sync.interval.ms": 200, "log.retention.check.interval.ms": 200}
+    path, quick = tmp_path_factory.mktemp("sites"), {"synod.link.sync.interval.ms": 200, "log.retention.check.interval.ms": 200,
+                                                     "log.cleaner.backoff.ms": 100}
     with SynodSite(path / "east", 22500, 1, quick, distant=True) as east, SynodSite(path / "west", 24000, 1, quick) as west:
         yield east, west
 
@@ -129,6 +130,54 @@ def test_offsets_that_expire_during_a_pause_are_listed_once(sites):
     assert missed() == [("t-empty", 7, 10), ("t-trimmed", 17, 20)], "a requested deletion is no loss"
     assert not any(loss["acknowledged"] for loss in losses())
     wait(lambda: "loss" in west.synod("health", code=None), "health warns")
+
+
+def test_offsets_that_expire_after_a_rewind_to_an_empty_log_are_listed(sites):
+    east, west = sites
+    for site in sites:
+        site.create("rewound")
+    west.produce("rewound", range(3))
+    source = west.source_file("back", east.far_bootstrap())
+    west.synod("link", "create", "back", "--topics", "rewound", "--attach", *source)
+    wait(lambda: west.faults("back") == {("rewound", "diverged")}, "the copy has diverged")
+    west.synod("link", "rewind", "back", "--execute", *source)
+    wait(lambda: (now := west.describe("back"))["partitions"] == 1 and now["lag_seconds"] + now["fault_count"] == 0
+         and not west.records("rewound"), "the empty log follows")
+    west.synod("link", "pause", "back")
+    wait(lambda: west.describe("back")["lag_seconds"] > 0, "the link is paused")
+    east.produce("rewound", range(10))
+    east.expire("rewound")
+    west.synod("link", "resume", "back")
+    wait(lambda: "rewound-0 offsets 0 to 9" in west.synod("loss", "list"), "the loss is listed")
+
+
+def test_a_longer_time_for_tombstones_does_not_hide_that_one_was_missed(sites):
+    east, west = sites
+
+    def put(*pairs):
+        for pair in pairs:
+            east.produce("table", [pair], "-K", ":", "-Z")
+
+    def keys():
+        return {record[0] for record in east.records("table").values()}
+
+    east.create("table", 1, "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0")
+    put("deleted:1")
+    source = west.source_file("tables", east.far_bootstrap())
+    west.synod("link", "create", "tables", "--topics", "table", *source)
+    wait(lambda: ends(west, "table") == 1, "the value is copied")
+    west.synod("link", "pause", "tables")
+    wait(lambda: west.describe("tables")["lag_seconds"] > 0, "the link is paused")
+    put("deleted:")
+    wait(lambda: put("other:1") or "deleted" not in keys(), "the tombstone is removed")
+    east.synod("topic", "alter", "table", "--config", "delete.retention.ms=86400000")
+    west.synod("link", "resume", "tables")
+    wait(lambda: "86400000" in west.synod("topic", "describe", "table"), "the setting is copied")
+    wait(lambda: west.faults("tables") == {("table", "stale")}, "the copy is stale")
+    assert "stale_before_ms" in "".join(west.synod("get", f"/synod/linked_topics/{name}")
+                                        for name in west.synod("ls", "/synod/linked_topics").split())
+    west.synod("link", "rewind", "tables", "--execute", *source)
+    wait(lambda: west.records("table") == east.records("table") and not west.faults("tables"), "it is copied again")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,10 @@ bool MayMissTombstone(int64_t end, int64_t tombstones_from, int64_t behind_ms, i
   return behind_ms > tombstone_ms / 2;
 }
 
+int64_t BehindMs(int64_t current_ms, int64_t stale_before_ms, int64_t now_ms) {
+  return current_ms < stale_before_ms ? INT64_MAX : now_ms - current_ms;
+}
+
 RewindPlan PlanRewind(const ComparedLogs& logs) {
   using Action = RewindPlan::Action;
   const int64_t end = logs.end.offset, agreed = logs.epochs_agree_to;
@@ -52,7 +56,7 @@ absl::Status PermitRewind(const std::map<int32_t, RewindPlan>& plans, LeaderEpoc
     partition.rewind_epoch = plan.end.epoch;
     partition.rewind_offset = plan.cut;
     // It may be the time of a batch that is cut. The leader takes that of the last one that stays.
-    if (topic->since_ms == 0) partition.current_ms = 0;
+    if (topic->since_ms == 0 || plan.cut == 0) partition.current_ms = 0;
   }
   return absl::OkStatus();
 }

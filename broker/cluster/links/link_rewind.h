@@ -15,6 +15,9 @@ namespace synod::broker::cluster {
 // `tombstone_ms` is delete.retention.ms, or -1 if the topic is not compacted.
 bool MayMissTombstone(int64_t end, int64_t tombstones_from, int64_t behind_ms, int64_t tombstone_ms);
 
+// `behind_ms` for a copy that had everything at `current_ms`. See LinkedTopic::stale_before_ms.
+int64_t BehindMs(int64_t current_ms, int64_t stale_before_ms, int64_t now_ms);
+
 // What the leaders of both clusters tell of one partition.
 struct ComparedLogs {
   int64_t start = 0;

@@ -118,7 +118,7 @@ std::string EncodeLinkedTopic(const LinkedTopic& topic) {
   for (const auto& [index, partition] : topic.partitions) {
     if (partition != LinkedPartition()) partitions.push_back(EncodeLinkedPartition(index, partition));
   }
-  return Text({{"version", 1},
+  Json json = {{"version", 1},
                {"link", topic.link},
                {"name", topic.name},
                {"source_id", topic.source_id.ToString()},
@@ -126,7 +126,9 @@ std::string EncodeLinkedTopic(const LinkedTopic& topic) {
                {"fenced", topic.fenced},
                {"epoch_floor", topic.epoch_floor.value()},
                {"since_ms", topic.since_ms},
-               {"partitions", partitions}});
+               {"partitions", partitions}};
+  if (topic.stale_before_ms > 0) json["stale_before_ms"] = topic.stale_before_ms;
+  return Text(json);
 }
 
 absl::StatusOr<LinkedTopic> DecodeLinkedTopic(std::string_view data, int32_t version) {
@@ -139,6 +141,8 @@ absl::StatusOr<LinkedTopic> DecodeLinkedTopic(std::string_view data, int32_t ver
   SYNOD_RETURN_IF_ERROR(ReadText(json, "source_id", &source_id));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "epoch_floor", &floor));
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "since_ms", &topic.since_ms));
+  if (Member(json, "stale_before_ms") != nullptr)
+    SYNOD_RETURN_IF_ERROR(ReadNumber(json, "stale_before_ms", &topic.stale_before_ms));
   topic.epoch_floor = LeaderEpoch(floor);
   if (topic.epoch_floor > kSourceEpochMax + kLinkEpochGap) return Wrong("\"epoch_floor\" is too high");
   if (!TopicId::Parse(source_id, &topic.source_id)) return Wrong("\"source_id\" is not a topic id");

@@ -59,6 +59,9 @@ struct LinkedTopic {
   int64_t since_ms = 0;  // when copying began; 0: it was attached
   std::map<int32_t, LinkedPartition> partitions;
   int32_t version = -1;  // of the znode
+  // When delete.retention.ms was last raised, a partition that was current before this time was too far behind for the
+  // former value. The higher one brings no tombstone back.
+  int64_t stale_before_ms = 0;
 
   bool restoring() const { return link.empty() && since_ms > 0; }
   // Why a change is refused; `remedy` is for a topic that has a link.

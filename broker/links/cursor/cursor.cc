@@ -107,8 +107,9 @@ LinkFault Cursor::CheckNext(const LocalLog& log, const BatchHeader& batch, int64
     return {cluster::kLinkBlocked,
             absl::StrCat("the controller has yet to raise the leader epoch above the source's ", batch.leader_epoch)};
   const bool compacted = batch.base_offset > expected || batch.record_count <= batch.last_offset_delta;
+  const int64_t behind_ms = cluster::BehindMs(state_.current_ms, log.stale_before_ms, now_ms);
   if (compacted && log.start < log.end &&
-      cluster::MayMissTombstone(log.end, tombstones_from_, now_ms - state_.current_ms, log.tombstone_ms)) {
+      cluster::MayMissTombstone(log.end, tombstones_from_, behind_ms, log.tombstone_ms)) {
     state_.stale = true;
     return {cluster::kLinkStale};
   }

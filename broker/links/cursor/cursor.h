@@ -17,6 +17,7 @@ struct LocalLog {
   LeaderEpoch last_epoch = kNoEpoch;  // of its last batch
   LeaderEpoch own_epoch;              // of the partition
   int64_t tombstone_ms = -1;          // delete.retention.ms; -1: it is not compacted
+  int64_t stale_before_ms = 0;        // as in cluster::LinkedTopic
 };
 
 // Pure; one for each leader epoch. It first verifies that the source's log continues the local one, and then copies.

@@ -168,7 +168,7 @@ absl::Status FindSharedBatches(LinkCommand& command, const StoredLink& link, Rew
     int64_t current_ms = std::max(topic.since_ms, keeps_time ? topic.partition(name.partition).current_ms : 0);
     if (current_ms == 0 && has_last && here.batch->max_timestamp <= now_ms)
       current_ms = std::max<int64_t>(here.batch->max_timestamp, 0);
-    logs.behind_ms = now_ms - current_ms;
+    logs.behind_ms = cluster::BehindMs(current_ms, topic.stale_before_ms, now_ms);
   }
   SYNOD_ASSIGN_OR_RETURN(const LogProbes oldest, ProbeLogs(*command.source, first));
   for (const auto& [name, probe] : oldest) {

@@ -115,6 +115,16 @@ TEST_F(CursorTest, C4AGapIsStaleOnlyAfterHalfOfTheTombstonesTime) {
   EXPECT_TRUE(cursor_.state().stale);
 }
 
+TEST_F(CursorTest, C4ALongerTimeForTombstonesDoesNotHelpACopyThatWasAlreadyTooFarBehind) {
+  log_.tombstone_ms = 1'000'000;
+  log_.stale_before_ms = kCursorNow - 500;
+  const std::string answer = SourceBatch(8) + SourceBatch(13);
+  Begin({.current_ms = kCursorNow - 500});
+  EXPECT_EQ(Take(answer), "");
+  Begin({.current_ms = kCursorNow - 501});
+  EXPECT_EQ(Take(answer), "stale");
+}
+
 TEST_F(CursorTest, LimitsTheMarkersOfOneAppend) {
   const auto marker = [](int64_t offset) { return SourceBatch(offset, 1, 5, "v", BatchHeader::kControl); };
   std::string answer = SourceBatch(8);

@@ -161,6 +161,7 @@ TEST(TopicBackup, ATombstoneThatMayHaveBeenMissedBeginsANewCopy) {
     topic.logs[0].batches.erase(2);
     topic.logs[0].batches.erase(6);
     backups.cluster.Pass(absl::Minutes(minutes));
+    topic.settings["delete.retention.ms"] = "86400000";  // too late for a tombstone that is gone
     backups.BackUp();
     backups.BackUp();
     FakeLogs logs;
