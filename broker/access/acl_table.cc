@@ -30,8 +30,8 @@ void AclTable::SetComplete(bool complete) {
   if (std::exchange(complete_, complete) != complete) ++generation_;
 }
 
-bool AclTable::SetRangesMatch(bool match) {
-  if (std::exchange(ranges_match_, match) == match) return false;
+bool AclTable::EnableRanges() {
+  if (std::exchange(ranges_match_, true)) return false;
   ++generation_;
   return true;
 }

@@ -42,8 +42,8 @@ class AclTable {
   void Set(const ResourcePattern& resource, const std::optional<AclEntries>& entries);
   // An incomplete table, as it is at first, denies everything.
   void SetComplete(bool complete);
-  // Whether an address range matches its addresses, or nobody, as at first. Returns whether that is a change.
-  bool SetRangesMatch(bool match);
+  // From now on an address range matches its addresses; at first it matches nobody. Returns whether that is a change.
+  bool EnableRanges();
 
   // From the literal, wildcard and prefixed ACLs that apply to the resource.
   Verdict Judge(const Subject& subject, ResourceType type, std::string_view name) const;

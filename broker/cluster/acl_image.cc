@@ -22,8 +22,7 @@ bool AclImage::Publish(const ClusterImage& image) {
   // Neither a broker that is rolled back nor the loss of /synod/features lifts the Deny ranges on this broker.
   const EnabledFeatures& features = image.features();
   const bool malformed = features.version >= 0 && features.enabled.empty();
-  const bool ranges_changed =
-      (malformed || features.enabled.contains(kAclRangesFeature)) && table_.SetRangesMatch(true);
+  const bool ranges_changed = (malformed || features.enabled.contains(kAclRangesFeature)) && table_.EnableRanges();
   return applied > 0 || ranges_changed;
 }
 

@@ -105,7 +105,7 @@ TEST_F(AuthorizerTest, RangesMatchOnlyWhenTheyAreSwitchedOn) {
   EXPECT_EQ(Granted("t"), 0);
   EXPECT_FALSE(WritesSome());
   const uint64_t generation = table_.generation();
-  EXPECT_TRUE(table_.SetRangesMatch(true));
+  EXPECT_TRUE(table_.EnableRanges());
   EXPECT_NE(table_.generation(), generation);
   EXPECT_EQ(Granted("t", "User:a", "::ffff:10.255.255.255"), Bit(kWrite) | Bit(kDescribe));
   for (const char* host : {"10.1.0.1", "11.0.0.0", "a00::", ""}) EXPECT_EQ(Granted("t", "User:a", host), 0) << host;

@@ -218,7 +218,7 @@ TEST(AclCopy, C10NothingThatTheSourceDeniesIsAllowedInTheCopyOrOnTheWayToIt) {
     const bool ranges_here = !random.OneIn(3);
     access::AclTable table;
     table.SetComplete(true);
-    table.SetRangesMatch(ranges_here);
+    if (ranges_here) table.EnableRanges();
     ModelSource before{{}, rules};
     for (int round = 0; round < 6; ++round) {
       const ModelSource source{GenerateAcls(random), rules};
