@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/cluster/maps.h"
+#include "broker/cluster/topic_config.h"
 
 namespace synod::broker::cluster {
 namespace {
@@ -42,9 +43,10 @@ bool IsCutFromNewReplica(const PartitionInfo& partition, const RegisteredBrokers
 // Only the followers' reports count against the present leader, because they are the ones that connect. A report of
 // either side counts against any other replica. So a new leader is never isolated by the reports that got it elected.
 std::vector<BrokerId> IsolatedReplicas(const PartitionInfo& partition, const RegisteredBrokers& brokers,
-                                       int32_t min_insync_replicas) {
+                                       const TopicSettings& settings) {
   std::vector<BrokerId> isolated;
   if (!HasCutLink(partition, brokers)) return isolated;
+  const int32_t min_insync_replicas = MinInsyncReplicas(settings, partition.replicas.size() - partition.adding.size());
   for (const BrokerId id : partition.replicas) {
     const bool leads = partition.state.has_value() && partition.state->leader == id;
     const auto followers = std::ranges::count_if(partition.replicas, [&](BrokerId other) {

@@ -7,6 +7,7 @@
 
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/ids.h"
+#include "broker/model/topic_settings.h"
 
 namespace synod::broker::cluster {
 
@@ -22,6 +23,6 @@ bool IsCutFromNewReplica(const PartitionInfo& partition, const std::map<BrokerId
 // The replicas that could not commit records as the leader, because too few others reach them and can write. Two are
 // needed in any case, so that no leadership moves to a replica that would be alone.
 std::vector<BrokerId> IsolatedReplicas(const PartitionInfo& partition, const std::map<BrokerId, BrokerInfo>& brokers,
-                                       int32_t min_insync_replicas);
+                                       const TopicSettings& settings);
 
 }  // namespace synod::broker::cluster

@@ -257,12 +257,6 @@ std::optional<std::string> ReassignmentObstacle(const PartitionInfo& partition, 
                       stopping.empty() ? "" : " or are shutting down", kAdvice);
 }
 
-std::vector<BrokerId> IsolatedReplicasOf(const PartitionInfo& partition, const Brokers& brokers,
-                                         const TopicSettings& settings) {
-  const size_t replicas = partition.replicas.size() - partition.adding.size();
-  return cluster::IsolatedReplicas(partition, brokers, cluster::MinInsyncReplicas(settings, replicas));
-}
-
 std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, const Brokers& brokers,
                                                 const TopicSettings& settings,
                                                 const std::vector<BrokerId>& passed_over) {
@@ -277,7 +271,7 @@ std::optional<PartitionInfo> FinishReassignment(const PartitionInfo& partition, 
   ElectionRules rules;
   rules.new_epoch = !partition.removing.empty();
   rules.passed_over = passed_over;
-  rules.isolated = IsolatedReplicasOf(partition, brokers, settings);
+  rules.isolated = cluster::IsolatedReplicas(partition, brokers, settings);
   // Only the caller that runs the handover knows whom it has passed over. The others must reach the same choice.
   if (partition.state->successor_is_ready && Contains(partition.removing, partition.state->leader)) {
     rules.passed_over = partition.state->isr;

@@ -59,10 +59,6 @@ std::optional<std::string> GapObstacle(const cluster::PartitionInfo& partition, 
 std::optional<std::string> ReassignmentObstacle(const cluster::PartitionInfo& partition, const Brokers& brokers,
                                                 const TopicSettings& settings);
 
-// For ElectionRules::isolated.
-std::vector<BrokerId> IsolatedReplicasOf(const cluster::PartitionInfo& partition, const Brokers& brokers,
-                                         const TopicSettings& settings);
-
 // The partition after its reassignment, with the state that goes with it; nullopt: none is under way, or it must wait.
 std::optional<cluster::PartitionInfo> FinishReassignment(const cluster::PartitionInfo& partition,
                                                          const Brokers& brokers, const TopicSettings& settings,

@@ -158,7 +158,7 @@ PartitionStates::Decision PartitionStates::Next(const TopicPartition& name, bool
   rules.requested = asked.unclean.count(name) != 0;
   if (const TimedWait* const wait = WaitOf(name)) rules.passed_over = wait->passed_over;
   if (cluster::HasCutLink(*partition, image_->brokers()))
-    rules.isolated = IsolatedReplicasOf(*partition, image_->brokers(), config_.Settings(name.topic));
+    rules.isolated = cluster::IsolatedReplicas(*partition, image_->brokers(), config_.Settings(name.topic));
   Decision decision{NextState(*partition, image_->brokers(), rules)};
   ForgetPositionIfRewound(*image_, name, &decision.state);
   if ((decision.state.has_value() ? *decision.state : *partition->state).leader != kNoBroker) {

@@ -110,7 +110,7 @@ int32_t ReplicaRoles::MinInsyncReplicasOf(const Partition& partition, const clus
 
 std::vector<BrokerId> ReplicaRoles::IsolatedReplicasOf(const Partition& partition,
                                                        const cluster::PartitionInfo& info) const {
-  return cluster::IsolatedReplicas(info, parts_.image->brokers(), MinInsyncReplicasOf(partition, info));
+  return cluster::IsolatedReplicas(info, parts_.image->brokers(), *parts_.hosted->SettingsOf(partition.name().topic));
 }
 
 Assignment ReplicaRoles::AssignmentOf(const Partition& partition, const cluster::PartitionInfo& info) const {

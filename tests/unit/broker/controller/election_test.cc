@@ -63,7 +63,9 @@ class CutElectionTest : public ElectionTest {
     brokers_[reporter].disks.unreachable = std::move(unreachable);
   }
   BrokerId Leader(int32_t min_insync_replicas = 2) {
-    rules_.isolated = cluster::IsolatedReplicas(partition_, brokers_, min_insync_replicas);
+    TopicSettings settings;
+    settings.min_insync_replicas = min_insync_replicas;
+    rules_.isolated = cluster::IsolatedReplicas(partition_, brokers_, settings);
     if (std::optional<PartitionState> next = Next()) state() = *std::move(next);
     return state().leader;
   }
