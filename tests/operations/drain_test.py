@@ -365,6 +365,16 @@ def long_waits_show_progress_and_end_when_their_topic_is_deleted(site):
         equal(paused.wait(DEADLINE_SECONDS), 1)
         check("deleted and created again" in (text := paused.stderr.read()), text)
 
+        site.synod("produce", "t", stdin=("x" * 400_000 + "\n") * 30)
+        alter = start("topic", "alter", "t", "--replication-factor", 2, *CRAWL)
+        check("Partitions to reassign: 1" in (line := alter.stdout.readline()), line)
+        alter.send_signal(signal.SIGSTOP)
+        site.synod("topic", "delete", "t")
+        site.synod("topic", "create", "t", "-p", 1, "--replication-factor", 2)
+        alter.send_signal(signal.SIGCONT)
+        equal(alter.wait(DEADLINE_SECONDS), 1)
+        check("deleted and created again" in (text := alter.stderr.read()), text)
+
 
 if __name__ == "__main__":
     sys.exit(main("drain", [drain_is_throttled_and_resumes_after_an_interrupt, rebalance_stalls_is_cancelled_and_fills_a_new_broker,
