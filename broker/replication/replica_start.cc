@@ -93,9 +93,10 @@ void ReplicaStart::Retain() {
                            absl::StrCat("the log will start at offset ", expiry.offset));
       }
     }
-    // A restart forgets what FollowSource has proposed, and after a promotion no link proposes it again.
-    const bool skipped = start > offset() && start == log().end_offset() && !partition_.linked() &&
-                         partition_.directory()->image().links().topics().contains(partition_.topic_id());
+    // A new leader epoch forgets what FollowSource has proposed. The link cannot propose it again, because it waits
+    // for the followers, which wait for the agreed start.
+    const bool skipped =
+        start > offset() && partition_.directory()->image().links().topics().contains(partition_.topic_id());
     if (partition_.leadership() != nullptr && skipped) partition_.WantStart({.offset = start}, /*urgent=*/true);
     // The ensemble may be away, so a full disk does not wait for it.
     const bool for_itself = full && expiry.provable_offset > log().start_offset();

@@ -9,11 +9,13 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/links/link_znodes.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/record_batch.h"
 #include "broker/replication/replica_start.h"
 #include "tests/support/replica_cluster.h"
+#include "tests/unit/broker/log/transaction_harness.h"
 
 namespace synod::broker::replication {
 namespace {
@@ -172,6 +174,38 @@ TEST_F(AgreedStartTest, ALeaderAloneKeepsADeletionFromBeforeTheFeature) {
   cluster_.Run(absl::Seconds(6));
   EXPECT_EQ(cluster_.State()->start, (AgreedStart{.offset = 5, .deleted = 5}));
   EXPECT_EQ(Starts(), (std::vector<int64_t>{5, 5, 5}));
+}
+
+// A link or a backup that is behind would not report the records as lost.
+TEST_F(AgreedStartTest, ExpiryFromBeforeTheFeatureIsNoRequestedDeletion) {
+  Create(/*retention_ms=*/3000);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return Starts() == std::vector<int64_t>(3, kRecords); }));
+  Enable();
+  Restart(1);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->start.has_value(); }));
+  EXPECT_EQ(cluster_.State()->start, (AgreedStart{.offset = kRecords}));
+}
+
+TEST_F(AgreedStartTest, ALinksSkipIsAgreedAlthoughANewEpochComesFirst) {
+  Enable();
+  Create();
+  Partition* const leader = cluster_.Replica(1);
+  Put(cluster::LinkedTopicPath(leader->topic_id()), cluster::EncodeLinkedTopic({.link = "west", .name = "t"}));
+  cluster::PartitionState state = *cluster_.State();
+  state.leader_epoch = LeaderEpoch(cluster::kLinkEpochGap);
+  Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  ASSERT_TRUE(cluster_.RunUntil([&] { return leader->linked() && leader->epoch() == state.leader_epoch; }));
+  cluster_.Run(absl::Seconds(1));
+
+  // The new epoch makes the leader's write of the start fail.
+  state = *cluster_.State();
+  state.leader_epoch = state.leader_epoch + 1;
+  Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+  leader->start().FollowSource(100, /*deleted=*/0);
+  ASSERT_TRUE(leader->AppendCopied(log::Stamped(BatchBuilder().Add("k", "v", log::kNow).Build(), 100, 0)).ok());
+  cluster_.Run(absl::Seconds(20));
+  EXPECT_EQ(Starts(), (std::vector<int64_t>{100, 100, 100}));
+  EXPECT_EQ(cluster_.State()->isr.size(), 3u);
 }
 
 TEST_F(AgreedStartTest, OnlyTheLeadersRetentionErases) {

@@ -166,6 +166,24 @@ TEST(RewindTest, ALeaderDoesNotClaimARestartWhileItHasItsOldRecords) {
   EXPECT_EQ(log.end_offset(), 0);
 }
 
+TEST(RewindTest, AHighWatermarkFromBeforeARewindShowsNoLoss) {
+  RewoundCluster brokers;
+  brokers.Run(2 * brokers.options.high_watermark_checkpoint_interval);
+  const std::string path = "/data/high-watermarks", marks = brokers.disk(1).Contents(path);
+  brokers.Permit(RewindAction::kCopyAgain);
+  brokers.CopyAgain(2);
+  brokers.Run(absl::Seconds(1));
+  brokers.Crash(3);  // for a later leader epoch
+  brokers.AwaitInSync(2);
+  brokers.Run(absl::Seconds(1));
+  brokers.Crash(1, sim::CrashKind::kKeepAll);
+  brokers.disk(1).Put(path, marks);
+  brokers.Start(1);
+  brokers.Run(absl::Seconds(20));
+  EXPECT_TRUE(Contains(brokers.State()->isr, BrokerId(1)));
+  EXPECT_EQ(brokers.at(2).image.losses().unacknowledged(), 0U);
+}
+
 TEST(RewindTest, ACorruptRewindStateOfOneReplicaEmptiesNoOther) {
   RewoundCluster brokers;
   brokers.Permit(RewindAction::kCopyAgain);
