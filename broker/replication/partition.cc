@@ -166,8 +166,9 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
                                                                                             : absl::InfiniteDuration()},
                       std::move(assignment));
   // The first agreed start includes what was erased on purpose. It may be a deletion that an absent replica has missed.
+  // If it may also be expiry, links and backups must not take it for a deletion that was requested.
   if (const int64_t erased = log()->erased_offset(); !state.start.has_value())
-    leadership_->WantStart({.offset = erased, .deleted = erased}, /*urgent=*/false);
+    leadership_->WantStart({.offset = erased, .deleted = log()->settings().expires() ? 0 : erased}, /*urgent=*/false);
   if (!IsSynced()) {
     Sync([this] {
       OnSynced();
