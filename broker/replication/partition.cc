@@ -92,9 +92,9 @@ void Partition::Sync(absl::AnyInvocable<void()> done) {
   if (replica_log_.Intact()) replica_log_.syncs().Sync(std::move(done));
 }
 
-void Partition::CheckpointIfDue() {
+void Partition::CheckpointIfDue(size_t* epoch_checkpoints) {
   // A sync leaves out the records after a gap if their checkpoint does not fit. Any later checkpoint adds them (B33).
-  if (replica_log_.syncs().RequestCheckpoint() || (!IsSynced() && log()->checkpoint_due())) {
+  if (replica_log_.syncs().RequestCheckpoint(epoch_checkpoints) || (!IsSynced() && log()->checkpoint_due())) {
     Sync([this] { OnSynced(); });
   } else if (leadership_.has_value() && high_watermark() < own_offset()) {
     OnSynced();

@@ -205,8 +205,9 @@ class Partition {
   void Sync(absl::AnyInvocable<void()> done);
   // Whether all its records are on the disk. If not, they will be soon.
   bool EnsureSynced() { return replica_log_.syncs().CatchUp(); }
-  // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33).
-  void CheckpointIfDue();
+  // Call every second. Stores a new start offset that did not fit before, and new leader epochs (B33). The
+  // latter waits unless `*epoch_checkpoints` is positive, and lowers it.
+  void CheckpointIfDue(size_t* epoch_checkpoints);
   // Applies ReplicaStart::Retain, and makes the next start quick if the log has grown.
   void Retain();
   // `followers_recopy`: every follower copies the log again if it may have missed a tombstone (B19, B20).

@@ -73,14 +73,17 @@ void ReplicaSyncs::SyncStart() {
   partition_->Sync([this] { partition_->Sync([this] { on_start_synced_(); }); });
 }
 
-bool ReplicaSyncs::RequestCheckpoint() {
+bool ReplicaSyncs::RequestCheckpoint(size_t* epoch_checkpoints) {
   log::PartitionLog* const log = partition_->log();
   if (log->synced_start_offset() < log->start_offset()) SyncStart();
   const std::pair epochs(partition_->epoch(), log->last_epoch());
   if (epochs == checkpointed_epochs_ || epochs.second == kNoEpoch || AwaitsJournal()) return false;
+  if (*epoch_checkpoints == 0) return false;
   checkpointed_epochs_ = epochs;
   log->WantCheckpoint();
-  return log->checkpoint_due();
+  if (!log->checkpoint_due()) return false;
+  --*epoch_checkpoints;
+  return true;
 }
 
 std::optional<int64_t> FindUnknownEpoch(const Partition& partition, bool altered, EventLog* events) {

@@ -31,8 +31,8 @@ class ReplicaSyncs {
   // Whether the whole log is synced. If not, it sees to it that a sync is under way.
   bool CatchUp();
   void SyncStart();
-  // Stores a start offset that did not fit before. Returns whether a sync is needed to store new leader epochs.
-  bool RequestCheckpoint();
+  // As Partition::CheckpointIfDue. Returns whether a sync is needed to store new leader epochs.
+  bool RequestCheckpoint(size_t* epoch_checkpoints);
   // The syncs that wait for the journal are dropped.
   void Cancel() { scope_.Cancel(); }
 

@@ -17,6 +17,11 @@ constexpr absl::Duration kCompactionPauseMax = absl::Seconds(1);
 // Reads skip the checksums of new records, which come from memory. Older ones may have been read back from the disk.
 constexpr absl::Duration kPageCacheTrust = absl::Minutes(1);
 
+// A new topic or a failover gives many logs a new leader epoch at once. Their checkpoints would take the disk from
+// producers, so they are spread over this many seconds, at no less than this many a second.
+constexpr size_t kEpochCheckpointSeconds = 100;
+constexpr size_t kEpochCheckpointsMin = 10;
+
 }  // namespace
 
 void Upkeep::Start() {
@@ -118,7 +123,10 @@ void Upkeep::CheckDisk() {
     // Writes the checkpoints that did not fit.
     parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->Sync(nullptr); });
   }
-  parts_.for_each([](const std::shared_ptr<Partition>& partition) { partition->CheckpointIfDue(); });
+  size_t replicas = 0;
+  parts_.for_each([&replicas](const std::shared_ptr<Partition>&) { ++replicas; });
+  size_t checkpoints = std::max(kEpochCheckpointsMin, replicas / kEpochCheckpointSeconds);
+  parts_.for_each([&](const std::shared_ptr<Partition>& partition) { partition->CheckpointIfDue(&checkpoints); });
   parts_.on_disk_checked();
 }
 

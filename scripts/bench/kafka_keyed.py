@@ -6,7 +6,6 @@ import os
 import shutil
 import statistics
 import subprocess
-import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -28,7 +27,6 @@ RATE = 2000
 REPLICATED_BYTES = 3 * 500  # of a record's value
 SYNC_DELAYS_MS = (1, 5)
 SEGMENT_BYTES = 16 << 20
-QUIET_FLUSHES = 30  # a second; one broker that writes checkpoints causes over 100
 CONTROL_SEGMENT_BYTES = 1 << 30
 
 Results = dict[str, float]
@@ -148,24 +146,11 @@ class KeyedBench:
             print(f"    worst ms of each second from {start}:", *worst[start:start + 30], flush=True)
         return result
 
-    def _await_quiet_disk(self) -> None:
-        """Each new replica writes one checkpoint after its first record. They take turns, which can outlast a short measurement."""
-        begun, quiet = time.monotonic(), 0
-        while quiet < 2:
-            if time.monotonic() > begun + 300:
-                raise BenchError("the disk is still busy 300 s after the topic was created; use an idle machine")
-            before = device_counters(self._options.data)[2]
-            time.sleep(1)
-            quiet = quiet + 1 if device_counters(self._options.data)[2] - before < QUIET_FLUSHES else 0
-        print(f"  the disk was quiet after {time.monotonic() - begun:.0f} s", flush=True)
-
     def _measure_keyed(self, system: str, brokers: str) -> Results:
         results, seconds = {}, self._options.seconds
         for partitions in self._options.keyed_partitions:
             print(f" {partitions:,} partitions", flush=True)
             with self._producer(brokers, f"keyed-{partitions} {partitions}"):
-                if system in ("old", "synod"):
-                    self._await_quiet_disk()
                 highest = self._run(0, seconds)
                 steady = self._run(RATE, seconds)
                 rows = {"highest rate, records/s": highest["rate"], "highest rate, servers' us/record": highest["server_us"],
