@@ -180,8 +180,8 @@ TEST_F(AgreedStartTest, ALeaderAloneKeepsADeletionFromBeforeTheFeature) {
 TEST_F(AgreedStartTest, ExpiryFromBeforeTheFeatureIsNoRequestedDeletion) {
   Create(/*retention_ms=*/3000);
   ASSERT_TRUE(cluster_.RunUntil([&] { return Starts() == std::vector<int64_t>(3, kRecords); }));
-  Enable();
   Restart(1);
+  Enable();
   ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->start.has_value(); }));
   EXPECT_EQ(cluster_.State()->start, (AgreedStart{.offset = kRecords}));
 }
