@@ -69,11 +69,12 @@ else
   check mutants "scripts/mutants.sh --since $last_commit"
   # share FRACTION [JOBS]: the minutes of each of JOBS checks, which need one core each.
   share() { awk -v minutes="$minutes" -v jobs="${2:-1}" -v cores="$(nproc)" "BEGIN { print minutes * $1 / int((jobs + cores - 1) / cores) }"; }
-  for search in 'ensemble-1' 'brokers-1 --brokers' 'brokers-2 --brokers' 'links --links'; do
-    read -r name option <<<"$search"
-    check "sim-$name" "scripts/sim.sh $option --minutes $(share 0.4 4) --seed SEED"
+  # The brokers' simulator has found the most faults, so it gets half of the time.
+  for search in 'brokers-1 0.5 --brokers' 'brokers-2 0.5 --brokers' 'ensemble-1 0.2' 'links 0.2 --links'; do
+    read -r name fraction option <<<"$search"
+    check "sim-$name" "scripts/sim.sh $option --minutes $(share "$fraction" 2) --seed SEED"
   done
-  chaos_minutes=$(share 0.2) fuzz_seconds=$(share '0.2 * 60 / 2' ${#targets[@]})
+  chaos_minutes=$(share 0.1) fuzz_seconds=$(share '0.1 * 60 / 2' ${#targets[@]})
 fi
 for platform in debian-12 debian-13 tarball rates arm64 container; do check "platform-$platform" "scripts/platforms.sh $platform"; done
 check chaos-ensemble "env SYNOD_CORES=8 scripts/chaos.sh --minutes $chaos_minutes --seed SEED"

@@ -20,9 +20,11 @@ def it_keeps_a_budget(root, qualify, commit):
     def minutes(program):
         return [float(call.split("--minutes ")[1].split()[0]) for call in calls if call.startswith(program)]
     cores = len(os.sched_getaffinity(0))
-    equal((code, minutes("chaos"), set(minutes("sim"))), (1, [24, 24], {48 / math.ceil(4 / cores)}), "the shares")
+    searches = [minutes(f"sim {option}") for option in ("--brokers", "--links", "--minutes")]
+    turns = math.ceil(2 / cores)
+    equal((code, minutes("chaos"), searches), (1, [12, 12], [[60 / turns] * 2, [24 / turns], [24 / turns]]), "the shares")
     others = [re.sub(r"--seed \d+ ", "", call) for call in calls if not call.startswith(("sim", "chaos"))]
-    equal(others, [f"fuzz {24 * 60 // 2} one", "upgrade --from 0.1", "vm services", "vm --cuts 20 power-cuts", "mutants --since a"])
+    equal(others, [f"fuzz {12 * 60 // 2} one", "upgrade --from 0.1", "vm services", "vm --cuts 20 power-cuts", "mutants --since a"])
 
     equal(qualify(*budget, "platform")[1], [f"platforms {name}" for name in "debian-12 debian-13 tarball rates arm64 container".split()])
 
