@@ -112,7 +112,7 @@ absl::StatusOr<JournalEntry> DecodeJournalEntry(std::string_view data) {
 }
 
 std::string EncodeRecoveryReport(const RecoveryReport& report) {
-  std::vector<std::string> lines, starts, outdated;
+  std::vector<std::string> lines, starts, outdated, rewinds;
   lines.reserve(report.partitions.size());
   for (const auto& [index, replica] : report.partitions) {
     std::string line = absl::StrCat("[", index, ",", replica.last_epoch.value(), ",", replica.end_offset, ",",
@@ -127,6 +127,7 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
     }
     lines.push_back(line + "]");
     if (replica.outdated) outdated.push_back(absl::StrCat(index));
+    if (replica.rewound_in > 0) rewinds.push_back(absl::StrCat("[", index, ",", replica.rewound_in, "]"));
     if (stored.epoch != kNoEpoch) {
       starts.push_back(absl::StrCat("[", index, ",", stored.epoch.value(), ",", stored.start.offset, ",",
                                     stored.start.deleted, "]"));
@@ -137,7 +138,7 @@ std::string EncodeRecoveryReport(const RecoveryReport& report) {
   };
   return absl::StrCat(R"({"version":1,"czxid":)", report.czxid, R"(,"zxid":)", report.zxid, R"(,"limit":)",
                       report.limit, R"(,"partitions":[)", absl::StrJoin(lines, ","), "]", optional("starts", starts),
-                      optional("outdated", outdated), "}");
+                      optional("outdated", outdated), optional("rewinds", rewinds), "}");
 }
 
 absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
@@ -161,6 +162,10 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data) {
   for (const JsonReader::Value& index : in.Array(in.OptionalList("outdated"))) {
     const auto replica = report.partitions.find(in.Int32(index, 0));
     if (replica != report.partitions.end()) replica->second.outdated = true;
+  }
+  for (const JsonReader::Value& line : in.Array(in.OptionalList("rewinds"))) {
+    const auto replica = report.partitions.find(in.Int32(in.At(line, 0), 0));
+    if (replica != report.partitions.end()) replica->second.rewound_in = in.Int32(in.At(line, 1), 0);
   }
   if (!in.ok()) return absl::InvalidArgumentError("the data is not a recovery report");
   return report;

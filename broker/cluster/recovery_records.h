@@ -67,6 +67,7 @@ struct ReplicaReport {
   std::vector<LogPosition> earlier_epochs = {};  // the ends of the last few, as far as they are above that mark
   StoredStart stored_start = {};                 // for a recovery
   bool outdated = false;                         // its disk is an earlier copy, and it has not been in sync since (B40)
+  int32_t rewound_in = 0;                        // as in log::RewindState (C3)
   bool operator==(const ReplicaReport&) const = default;
 };
 

@@ -57,6 +57,7 @@ class ComparisonRule {
       if (Contains(partition_.replicas, id)) AddHolder(id, log_dir_id);
     }
     holders_logs_ = LogsWhere(logs_, [this](BrokerId id, const ReplicaReport&) { return holders_.contains(id); });
+    IgnoreLogsThatMissedARewind();
     for (const auto& [id, log] : holders_logs_) {
       if (IsKnownToBeOutdated(id, *log)) holders_.erase(id);
     }
@@ -177,6 +178,16 @@ class ComparisonRule {
              Covers(Vouched(log), {best.last_epoch, best.end_offset});
     });
     return better.empty() ? chosen : MostRecent(better);
+  }
+
+  // Such a log looks more recent than the holders', and has a higher watermark, because of the very records that
+  // `synod link rewind` removed (C3). A holder's log always counts: the rewind may have been withdrawn.
+  void IgnoreLogsThatMissedARewind() {
+    int32_t rewound_in = 0;
+    for (const auto& [id, log] : holders_logs_) rewound_in = std::max(rewound_in, log->rewound_in);
+    logs_ = LogsWhere(logs_, [&](BrokerId id, const ReplicaReport& log) {
+      return holders_logs_.contains(id) || log.rewound_in >= rewound_in;
+    });
   }
 
   // A high watermark from before an unclean election or a recovery may count records that were given up.

@@ -99,6 +99,7 @@ bool LostHistory::DescribeLog(const TopicPartition& name, const TopicId& topic_i
     report->start_offset = partition->log()->start_offset();
     report->earlier_epochs = EarlierEpochs(*partition->log(), partition->high_watermark());
     report->stored_start = partition->log()->stored_start();
+    report->rewound_in = partition->log()->rewind_state().rewound_in;
     report->outdated = parts_.outdated->Contains(topic_id, name.partition);
     return true;
   }

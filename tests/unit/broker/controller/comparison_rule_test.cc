@@ -75,6 +75,31 @@ class ComparisonRuleTest : public ::testing::Test {
   Absence absence_ = Absence::kAwaitedForEver;
 };
 
+TEST_F(ComparisonRuleTest, C3ALogThatMissedARewindNeitherLeadsNorOutdatesTheHolders) {
+  LeaveAlone(3, 0, 10);
+  MakeEligible(2, 10);
+  Return(1, 5, 60);
+  logs_[1].high_watermark = 60;
+  for (const int32_t id : {2, 3}) {
+    Return(id, 0, 10);
+    logs_[id].rewound_in = 7;
+  }
+  EXPECT_EQ(Outcome(), "[3]");
+  brokers_.erase(BrokerId(3));
+  absence_ = Absence::kWaitIsOver;
+  EXPECT_NE(Outcome(), "[1]");
+
+  Register(3);
+  state().isr = {BrokerId(2), BrokerId(3)};
+  state().registrations[BrokerId(2)] = {2, "disk"};
+  state().eligible.clear();
+  EXPECT_EQ(Outcome(), "[2,3]");
+  EXPECT_EQ(Compare().loss, Comparison::Loss::kNone);
+
+  const cluster::RecoveryReport report{.partitions = {{4, logs_[2]}}};
+  EXPECT_EQ(cluster::DecodeRecoveryReport(cluster::EncodeRecoveryReport(report)).value(), report);
+}
+
 TEST_F(ComparisonRuleTest, B40OutdatedDisksDoNotConfirmEachOther) {
   absence_ = Absence::kWaitIsOver;
   Return(1, 8, 40);
