@@ -37,7 +37,6 @@ std::optional<RewindState> DecodeRewindState(std::string_view bytes) {
 }
 
 absl::Status RewindStateFile::Store(const RewindState& state) {
-  if (state == state_) return absl::OkStatus();
   SYNOD_RETURN_IF_ERROR(ReplaceFile(directory_->file_system(), directory_->PathOf(kRewindStateName),
                                     EncodeRewindState(state), /*durable=*/true));
   state_ = state;

@@ -142,6 +142,10 @@ void LossDetector::GiveUpDoubtfulEnd(const Partition& partition) {
   const auto found = suspects_.extract(partition.name());
   const Suspect suspect = found ? found.mapped() : Suspect{.end_offset = partition.log()->end_offset()};
   partition.log()->SetEndInDoubt(false);
+  // A corrupt file reads as this value, and would cause the same doubt at every start.
+  if (const log::RewindState state = partition.log()->rewind_state();
+      state.compacted_offset == log::RewindState::kUnknownOffset)
+    partition.log()->SetRewindState(state).IgnoreError();
   // A link copies its records again. After a graceful stop the checkpoint had the true end.
   const bool may_lack = !partition.linked() && !partition.directory()->contents()->clean;
   if (may_lack || suspect.known.offset > suspect.end_offset)

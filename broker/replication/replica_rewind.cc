@@ -75,7 +75,17 @@ bool ReplicaRewind::Restart(int64_t offset, const log::RewindState& state) {
   const bool unchanged = log().start_offset() == offset && log().end_offset() == offset;
   if (!unchanged && !replica_log_.StartAnewAt(offset, "synod link rewind copies it again")) return false;
   if (log().purged_offset() > 0 && !replica_log_.Succeeded(log().SetPurgedOffset(0))) return false;
+  restarted_ = true;
   return Store(state);
+}
+
+bool ReplicaRewind::LeaderMayHaveEarlierLog() const {
+  // A failover has withdrawn the permit before the leader applied it. Then nothing of the new copy was committed.
+  if (restarted_ && partition_.high_watermark() <= log().start_offset()) return true;
+  const cluster::PartitionInfo* const info = partition_.directory()->image().partition(partition_.name());
+  if (info == nullptr || !info->state.has_value()) return false;
+  const LeaderEpoch known = std::max(log().last_epoch(), LeaderEpoch(log().rewind_state().rewound_in));
+  return std::max(info->state->unclean_epoch, info->state->recovered.epoch) > known;
 }
 
 bool ReplicaRewind::Apply(const cluster::LinkedPartition& permit, LeaderEpoch epoch) {
@@ -111,10 +121,15 @@ Taken ReplicaRewind::Take(const protocol::FetchResponse::Responses::Partitions& 
   following_ =
       answer.rewound_in >= 0 && answer.restarted_in >= 0 && answer.rewound_in != log().rewind_state().rewound_in;
   if (!following_) return Taken::kNothing;
+  log::RewindState state = log().rewind_state();
+  if (answer.rewound_in < state.rewound_in && !LeaderMayHaveEarlierLog()) {
+    // The leader has lost its file, and not its records. This replica agrees with it, so that neither is emptied later.
+    following_ = false;
+    return Store({answer.rewound_in, answer.restarted_in, state.compacted_offset}) ? Taken::kNothing : Taken::kRefused;
+  }
   const auto& diverging = answer.diverging_epoch;
   const int64_t cut = diverging.has_value() ? CommonEnd(log(), LeaderEpoch(diverging->epoch), diverging->end_offset)
                                             : log().end_offset();
-  log::RewindState state = log().rewind_state();
   const std::optional<bool> whole = MustRestart(answer.restarted_in != state.restarted_in, cut);
   if (!whole.has_value()) return Taken::kRefused;
   if (*whole) {

@@ -40,11 +40,15 @@ class ReplicaRewind {
   std::optional<bool> MustRestart(bool ordered, int64_t cut);
   // Sets the whole log aside, and begins an empty one at `offset`. False: call again later.
   bool Restart(int64_t offset, const log::RewindState& state);
+  // Whether a leader that knows only an earlier rewind than this replica may really have a log from before the last
+  // one.
+  bool LeaderMayHaveEarlierLog() const;
   bool Store(const log::RewindState& state);
 
   Partition& partition_;
   ReplicaLog& replica_log_;
   bool following_ = false;
+  bool restarted_ = false;  // since the log was opened
 };
 
 }  // namespace synod::broker::replication

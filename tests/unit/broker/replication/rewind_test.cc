@@ -184,21 +184,29 @@ TEST(RewindTest, AHighWatermarkFromBeforeARewindShowsNoLoss) {
   EXPECT_EQ(brokers.at(2).image.losses().unacknowledged(), 0U);
 }
 
-TEST(RewindTest, ACorruptRewindStateOfOneReplicaEmptiesNoOther) {
-  RewoundCluster brokers;
-  brokers.Permit(RewindAction::kCopyAgain);
-  brokers.CopyAgain(6);
-  brokers.ExpectNewRecordsFrom(0, 6);
-  brokers.ensemble.Commit({cluster::Write::Delete(cluster::LinkedTopicPath(brokers.Leader()->topic_id()))});
-  brokers.SetControllerAway(true);
-  for (int32_t id = 1; id <= 3; ++id) brokers.Crash(id, sim::CrashKind::kKeepAll);
-  brokers.disk(1).FlipBit("/data/t-0/rewind-state", 12, 0);
-  for (int32_t id = 1; id <= 3; ++id) brokers.Start(id);
-  brokers.Run(absl::Seconds(1));
-  brokers.SetControllerAway(false);
-  const auto one_is_emptied = [&] { return brokers.Log(2).size() < 6 || brokers.Log(3).size() < 6; };
-  EXPECT_FALSE(brokers.RunUntil(one_is_emptied, absl::Seconds(10)));
-  brokers.ExpectNewRecordsFrom(0, 6);
+TEST(RewindTest, ALostRewindStateOfOneReplicaEmptiesNoOther) {
+  constexpr char kFile[] = "/data/t-0/rewind-state";
+  for (const std::string_view fault : {"corrupt", "empty", "missing"}) {
+    SCOPED_TRACE(fault);
+    RewoundCluster brokers;
+    brokers.Permit(RewindAction::kCopyAgain);
+    brokers.CopyAgain(6);
+    brokers.ExpectNewRecordsFrom(0, 6);
+    brokers.ensemble.Commit({cluster::Write::Delete(cluster::LinkedTopicPath(brokers.Leader()->topic_id()))});
+    brokers.SetControllerAway(true);
+    for (int32_t id = 1; id <= 3; ++id) brokers.Crash(id, sim::CrashKind::kKeepAll);
+    if (fault == "corrupt") brokers.disk(1).FlipBit(kFile, 12, 0);
+    if (fault == "empty") brokers.disk(1).Put(kFile, "");
+    if (fault == "missing") {
+      ASSERT_TRUE(brokers.disk(1).Remove(kFile).ok());
+    }
+    for (int32_t id = 1; id <= 3; ++id) brokers.Start(id);
+    brokers.Run(absl::Seconds(1));
+    brokers.SetControllerAway(false);
+    const auto one_is_emptied = [&] { return brokers.Log(2).size() < 6 || brokers.Log(3).size() < 6; };
+    EXPECT_FALSE(brokers.RunUntil(one_is_emptied, absl::Seconds(10)));
+    brokers.ExpectNewRecordsFrom(0, 6);
+  }
 }
 
 TEST(RewindTest, CompactionReachesACutThatLeavesItsTransactionOpen) {
