@@ -53,8 +53,11 @@ void LossDetector::OnOpened(const Partition& partition, int64_t high_watermark) 
   };
   // Without an epoch, the replica is new.
   const bool corrupt_wal = epoch != kNoEpoch && !std::ranges::all_of(UnjudgedWals(partition.directory()), judged);
-  // The stored high watermark may be from before `synod link rewind` shortened the log, which the link fills again.
-  if (log.rewind_state().rewound_in > 0 && parts_.image->links().Following(id) != nullptr) high_watermark = 0;
+  // The stored high watermark may be from before `synod link rewind` shortened the log, and set those records aside.
+  const bool may_be_rewound = log.rewind_state().rewound_in > 0 || parts_.image->links().topics().contains(id);
+  if (may_be_rewound && log.end_offset() < high_watermark &&
+      partition.directory()->quarantine()->HasTruncated(partition.name(), high_watermark))
+    high_watermark = 0;
   if (log.end_offset() < high_watermark || log.damaged_from() >= 0 || corrupt_wal)
     suspects_.insert_or_assign(partition.name(), Suspect{id, {epoch, high_watermark}, corrupt_wal, log.end_offset()});
 }

@@ -70,6 +70,10 @@ absl::Status MoveToQuarantine(storage::FileSystem* files, const std::string& log
   return files->Rename(source, target);
 }
 
+std::string TruncatedNamePrefix(const TopicPartition& source) {
+  return absl::StrCat(source.topic.substr(0, kTruncatedTopicChars), "-", source.partition, "-truncated-");
+}
+
 }  // namespace
 
 absl::Status QuarantineAllReplicas(storage::FileSystem* files, const std::string& log_dir) {
@@ -298,12 +302,19 @@ std::string Quarantine::root() const { return QuarantineRoot(parts_.log_dir); }
 Quarantine::Truncated Quarantine::PlanTruncated(const TopicPartition& source) {
   Truncated entry;
   entry.time_ms = last_truncated_ms_ = std::max(parts_.clock->WallMillis(), last_truncated_ms_ + 1);
-  entry.name = {absl::StrCat(source.topic.substr(0, kTruncatedTopicChars), "-", source.partition, "-truncated-",
-                             parts_.self.value(), "-", entry.time_ms),
-                0};
+  entry.name = {absl::StrCat(TruncatedNamePrefix(source), parts_.self.value(), "-", entry.time_ms), 0};
   entry.id = MakeUpId(entry.name.topic);
   entry.folder = parts_.log_files->NewDiscardedPath(root());
   return entry;
+}
+
+bool Quarantine::HasTruncated(const TopicPartition& source, int64_t end_offset) const {
+  const std::string prefix = TruncatedNamePrefix(source);
+  return std::ranges::any_of(truncated_, [&](const auto& entry) {
+    const auto log = contents_.find(entry.first);
+    return entry.first.second.topic.starts_with(prefix) && log != contents_.end() &&
+           log->second.end_offset >= end_offset;
+  });
 }
 
 absl::Status Quarantine::MarkTruncated(storage::FileSystem* files, const Truncated& entry) {

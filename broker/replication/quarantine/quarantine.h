@@ -82,6 +82,8 @@ class Quarantine {
   absl::Status EraseExpired(absl::Duration retention);
   // Those of contents(), with the time at which they were set aside.
   const std::map<Contents::key_type, int64_t>& truncated() const { return truncated_; }
+  // Whether one of those is from a log of this name that ended at `end_offset` or later.
+  bool HasTruncated(const TopicPartition& source, int64_t end_offset) const;
 
   const Contents& contents() const { return contents_; }
   std::string root() const;

@@ -178,6 +178,7 @@ TEST(RewindTest, AHighWatermarkFromBeforeARewindShowsNoLoss) {
   brokers.Run(absl::Seconds(1));
   brokers.Crash(1, sim::CrashKind::kKeepAll);
   brokers.disk(1).Put(path, marks);
+  brokers.ensemble.Commit({cluster::Write::Delete(cluster::LinkedTopicPath(brokers.Replica(2)->topic_id()))});
   brokers.Start(1);
   brokers.Run(absl::Seconds(20));
   EXPECT_TRUE(Contains(brokers.State()->isr, BrokerId(1)));
