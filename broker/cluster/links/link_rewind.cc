@@ -17,7 +17,7 @@ int64_t BehindMs(int64_t current_ms, int64_t stale_before_ms, int64_t now_ms) {
 RewindPlan PlanRewind(const ComparedLogs& logs) {
   using Action = RewindPlan::Action;
   const int64_t end = logs.end.offset, agreed = logs.epochs_agree_to;
-  RewindPlan plan{.action = Action::kCopyAgain, .lost_from = end, .end = logs.end};
+  RewindPlan plan{.action = Action::kCopyAgain, .lost_from = end, .end = logs.end, .source_start = logs.source_start};
   if (logs.start == end && (end == 0 || end <= logs.source_start)) {
     plan.cut = end;
     plan.action = Action::kKeep;
@@ -47,8 +47,10 @@ absl::Status PermitRewind(const std::map<int32_t, RewindPlan>& plans, LeaderEpoc
   topic->epoch_floor = floor + kLinkEpochGap;
   for (const auto& [index, plan] : plans) {
     LinkedPartition& partition = topic->partitions[index];
+    // An empty log with a time after since_ms follows the source from offset 0, so a later start there is a loss.
+    const int64_t emptied_ms = plan.source_start == 0 ? topic->since_ms + 1 : 0;
     if (plan.action == RewindPlan::Action::kCopyAgain) {
-      partition = {.restart_epoch = topic->epoch_floor};
+      partition = {.current_ms = emptied_ms, .restart_epoch = topic->epoch_floor};
       continue;
     }
     partition.unconfirmed = false;
@@ -56,7 +58,8 @@ absl::Status PermitRewind(const std::map<int32_t, RewindPlan>& plans, LeaderEpoc
     partition.rewind_epoch = plan.end.epoch;
     partition.rewind_offset = plan.cut;
     // It may be the time of a batch that is cut. The leader takes that of the last one that stays.
-    if (topic->since_ms == 0 || plan.cut == 0) partition.current_ms = 0;
+    if (topic->since_ms == 0) partition.current_ms = 0;
+    if (plan.cut == 0) partition.current_ms = emptied_ms;
   }
   return absl::OkStatus();
 }

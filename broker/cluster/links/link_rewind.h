@@ -46,6 +46,7 @@ struct RewindPlan {
   // The source certainly lacks the records from here to `end`.
   int64_t lost_from = 0;
   LogPosition end;
+  int64_t source_start = -1;  // as in ComparedLogs
 };
 
 RewindPlan PlanRewind(const ComparedLogs& logs);
