@@ -60,9 +60,9 @@ std::vector<Gap> TopicRun::Begin(const std::string& topic, const SampledTopic& s
                                  const TopicCopy* restorable) {
   goal_ms_ = sampled_ms;
   tombstone_ms_ = TombstoneMillis(sampled.settings);
-  // Raising the setting brings no tombstone back.
-  if (const int64_t former = TombstoneMillis(copy_.settings); former >= 0)
-    tombstone_ms_ = std::min(tombstone_ms_, former);
+  // Raising the setting, or turning compaction off, brings no tombstone back.
+  const int64_t former = TombstoneMillis(copy_.settings);
+  if (former >= 0 && (tombstone_ms_ < 0 || former < tombstone_ms_)) tombstone_ms_ = former;
   copy_.partitions.resize(sampled.partitions.size());
   goals_.resize(sampled.partitions.size());
   std::vector<Gap> gaps;

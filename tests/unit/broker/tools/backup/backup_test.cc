@@ -151,7 +151,7 @@ TEST(TopicBackup, ATopicThatIsReplacedDuringARoundIsLeftOut) {
 
 // P2
 TEST(TopicBackup, ATombstoneThatMayHaveBeenMissedBeginsANewCopy) {
-  for (const int minutes : {1, 40}) {
+  for (const auto& [minutes, policy] : {std::pair(1, "compact"), {40, "compact"}, {40, "delete"}}) {
     Backups backups;
     backups.exact = false;
     FakeTopic& topic = backups.cluster.topics["b"];
@@ -161,7 +161,8 @@ TEST(TopicBackup, ATombstoneThatMayHaveBeenMissedBeginsANewCopy) {
     topic.logs[0].batches.erase(2);
     topic.logs[0].batches.erase(6);
     backups.cluster.Pass(absl::Minutes(minutes));
-    topic.settings["delete.retention.ms"] = "86400000";  // too late for a tombstone that is gone
+    topic.settings = {{"cleanup.policy", policy},
+                      {"delete.retention.ms", "86400000"}};  // too late for a tombstone that is gone
     backups.BackUp();
     backups.BackUp();
     FakeLogs logs;
