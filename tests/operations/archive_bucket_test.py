@@ -117,8 +117,9 @@ def test_an_archiver_outlasts_a_full_bucket_and_a_later_refusal_and_damage_leave
         return run("synod-coordinator", "--restore", f"{site.path}/{directory}", "--dry-run", *words, server.config, code=code)
 
     last = bucket.objects[logs[-1]]
-    bucket.objects[logs[-1]] = last[:-1]
-    assert "is truncated" in run("synod", "backup", *store, "--verify", code=1).stderr
+    for size in 0, -1:
+        bucket.objects[logs[-1]] = last[:size]
+        assert "is truncated" in run("synod", "backup", *store, "--verify", code=1).stderr
     run("synod", "backup", *store, "--download", f"{site.path}/truncated", code=1)
     assert "download-errors" in (restored := restore("truncated")).stdout + restored.stderr
     bucket.objects[logs[-1]] = last[:-1] + bytes([last[-1] ^ 1])

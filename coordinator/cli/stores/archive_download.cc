@@ -181,6 +181,7 @@ class ArchiveDownload {
         continue;  // a repeated upload may have the same bytes
       }
       SYNOD_RETURN_IF_ERROR(bytes.status());
+      if (bytes->empty()) *damage = absl::StrCat("the object ", store_->Where(part.name), " is truncated");
       SYNOD_RETURN_IF_ERROR(out->WriteAt(part.offset, *bytes));
       size = std::max(size, part.offset + bytes->size());
     }
