@@ -78,5 +78,17 @@ TEST_F(SilentFollowersTest, B50ALeaderThatHasRemovedBothResignsToThem) {
   EXPECT_EQ(resigned->leader, kNoBroker);
 }
 
+TEST_F(SilentFollowersTest, B50ItAlsoResignsToFollowersThatNeverReachedIt) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader, kN, kK});
+  leadership.OnAppended(100, At(2));
+  leadership.OnSynced(110);
+  EXPECT_EQ(Isr(After(&leadership, 40, {})), Ids({kLeader}));
+  leadership.OnChangeDone(7, 8);
+  assignment_.replaceable = true;
+  leadership.SetAssignment(assignment_);
+  EXPECT_EQ(Isr(After(&leadership, 42, {})), Ids({kN, kK}));
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
