@@ -370,10 +370,11 @@ def long_waits_show_progress_and_end_when_their_topic_is_deleted(site):
         check("Partitions to reassign: 1" in (line := alter.stdout.readline()), line)
         alter.send_signal(signal.SIGSTOP)
         site.synod("topic", "delete", "t")
-        site.synod("topic", "create", "t", "-p", 1, "--replication-factor", 2)
+        site.synod("topic", "create", "t", "-p", 1, "--replication-factor", 1)
         alter.send_signal(signal.SIGCONT)
         equal(alter.wait(DEADLINE_SECONDS), 1)
-        check("deleted and created again" in (text := alter.stderr.read()), text)
+        check("topic t was deleted" in (text := alter.stderr.read()), text)
+        equal(len(json.loads(site.synod("get", "/brokers/topics/t").stdout)["partitions"]["0"]), 1, "the new topic's replicas")
 
 
 if __name__ == "__main__":

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "broker/cluster/znode_codec.h"
 #include "broker/tools/cli/broker_access.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "broker/tools/cli/ensemble_access.h"
@@ -103,11 +102,6 @@ class MoveCommand {
   }
 
  private:
-  static broker::TopicId IdIn(const ClusterLayout& layout, const std::string& topic) {
-    if (!layout.topics.contains(topic)) return {};
-    return broker::cluster::DecodeTopic(layout.topics.at(topic).data).value_or(broker::cluster::TopicInfo()).id;
-  }
-
   // The lock of a command that was killed lasts until its session expires.
   absl::Status Lock() {
     const auto overdue = [](const std::string& holder) {
@@ -135,7 +129,6 @@ class MoveCommand {
       if (!layout.topics.contains(topic) && !layout.unreadable_topics.contains(topic))
         return absl::NotFoundError("topic " + topic + " does not exist; `synod topic list` lists the topics");
     }
-    if (options_.goal.replication_factor > 0) topic_id_ = IdIn(layout, *options_.goal.topics.begin());
     for (const int32_t id : options_.goal.leaving) {
       SYNOD_ASSIGN_OR_RETURN(const BrokerRoles roles, store_.ReadRoles(id));
       const auto uses = [id](const auto& entry) { return HasBroker(entry.second.replicas, id); };
@@ -210,8 +203,6 @@ class MoveCommand {
       const std::string& topic = *options_.goal.topics.begin();
       bar_.Wipe();
       if (!run_.layout().topics.contains(topic)) return env_.Refuse("topic " + topic + " was deleted meanwhile");
-      if (IdIn(run_.layout(), topic) != topic_id_)
-        return env_.Refuse("topic " + topic + " was deleted and created again meanwhile; check its replicas");
       Print(MoveTotalsJson("done", run_.Totals()),
             absl::StrCat("Topic ", topic, " has replication factor ", factor, "."));
       return kExitOk;
@@ -263,7 +254,6 @@ class MoveCommand {
   const std::string name_;
   ReassignmentStore store_;
   std::vector<PartitionMove> moved_;  // not printed yet
-  broker::TopicId topic_id_;          // of the topic whose replication factor changes
   ReassignmentRun run_;
   Progress bar_{env_.ProgressStream(), "", 0};
 };

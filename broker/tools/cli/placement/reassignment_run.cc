@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/znode_codec.h"
 #include "broker/tools/cli/cluster_text.h"
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
@@ -114,6 +115,7 @@ bool ReassignmentRun::TakeProgress() { return std::exchange(progress_, false); }
 
 absl::Status ReassignmentRun::Observe() {
   SYNOD_ASSIGN_OR_RETURN(layout_, store_->ReadLayout());
+  LeaveOutRecreatedTopics();
   Plan();
   TrackMoves();
   usage_.clear();
@@ -124,6 +126,17 @@ absl::Status ReassignmentRun::Observe() {
   MeasureMoves();
   MeasureRoom();
   return absl::OkStatus();
+}
+
+// The goal names the topics that existed when the command began.
+void ReassignmentRun::LeaveOutRecreatedTopics() {
+  for (const std::string& name : options_.goal.topics) {
+    if (!layout_.topics.contains(name)) continue;
+    const auto topic = broker::cluster::DecodeTopic(layout_.topics.at(name).data);
+    if (!topic.ok() || topic_ids_.try_emplace(name, topic->id).first->second == topic->id) continue;
+    layout_.topics.erase(name);
+    std::erase_if(layout_.partitions, [&name](const auto& entry) { return entry.first.topic == name; });
+  }
 }
 
 void ReassignmentRun::Plan() {

@@ -76,6 +76,7 @@ class ReassignmentRun {
 
   absl::Status Observe();
   absl::Status MeasurePartitions();
+  void LeaveOutRecreatedTopics();
   void Plan();
   void TrackMoves();
   void MeasureMoves();
@@ -103,6 +104,7 @@ class ReassignmentRun {
   const std::function<void(const PartitionMove&)> on_moved_;
 
   ClusterLayout layout_;
+  std::map<std::string, broker::TopicId> topic_ids_;  // of the topics that the goal names
   Leaderships states_;
   std::map<int32_t, absl::StatusOr<kafka::LogDirUsage>> usage_;
   std::map<int32_t, LogDirRoom> room_;              // after the running moves; only where it is known
