@@ -51,6 +51,7 @@ struct DiskReport {
     TopicPartition partition = {};
     int64_t from_offset = 0, end_offset = 0;
     std::vector<BrokerId> unheard = {};  // replicas that may have the records
+    bool read_error = false;             // it is a leader's segment that stays unreadable (B27)
     bool operator==(const Gaps&) const = default;
   } gaps = {};
   int32_t sync_ms = 0;                     // roughly how long its slowest syncs keep taking; 0: they are quick

@@ -30,8 +30,11 @@ DiskReport::Replicas DecodeReportedReplicas(const Parsed* topics) {
 Json EncodeReportedGaps(const DiskReport::Gaps& gaps) {
   Json unheard = Json::array();
   for (const BrokerId id : gaps.unheard) unheard.push_back(id.value());
-  return {{"replicas", gaps.replicas},       {"topic", gaps.partition.topic}, {"partition", gaps.partition.partition},
-          {"from_offset", gaps.from_offset}, {"end_offset", gaps.end_offset}, {"unheard", unheard}};
+  Json json = {
+      {"replicas", gaps.replicas},       {"topic", gaps.partition.topic}, {"partition", gaps.partition.partition},
+      {"from_offset", gaps.from_offset}, {"end_offset", gaps.end_offset}, {"unheard", unheard}};
+  if (gaps.read_error) json["read_error"] = true;
+  return json;
 }
 
 DiskReport::Gaps DecodeReportedGaps(const Parsed* json) {
@@ -43,6 +46,8 @@ DiskReport::Gaps DecodeReportedGaps(const Parsed* json) {
                      ReadNumber(*json, "partition", &gaps.partition.partition).ok() &&
                      ReadNumber(*json, "from_offset", &gaps.from_offset).ok() &&
                      ReadNumber(*json, "end_offset", &gaps.end_offset).ok();
+  const Parsed* const read_error = valid ? Member(*json, "read_error") : nullptr;
+  gaps.read_error = read_error != nullptr && *read_error == true;
   return valid && gaps.replicas > 0 && gaps.from_offset < gaps.end_offset ? gaps : DiskReport::Gaps();
 }
 

@@ -138,7 +138,8 @@ void Node::CountLogDirs(Figures* figures) const {
     replicas_.ForEach([&](const replication::Partition* partition) {
       if (partition->directory() != directory.get()) return;
       ++line.replicas;
-      line.damaged_replicas += partition->log()->NextDamage(0).has_value() ? 1 : 0;
+      line.damaged_replicas +=
+          partition->log()->NextDamage(0).has_value() || partition->damage().has_bad_segment() ? 1 : 0;
     });
     const replication::Scrubber& scrubber = replicas_.ScrubberOf(directory.get());
     line.repairs = directory->repairs()->count;

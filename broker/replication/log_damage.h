@@ -34,6 +34,7 @@ class LogDamage {
   int64_t lost_from() const;
   // Where the last damage begins; 0 if there is none, or the end of the log is in doubt.
   int64_t last_from() const;
+  bool has_bad_segment() const { return suspect_.verdict != Verdict::kUndecided; }
   bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
   ReplicaRepair& repair() { return repair_; }
 

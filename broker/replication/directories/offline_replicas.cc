@@ -60,6 +60,14 @@ cluster::DiskReport OfflineReplicas::Report() const {
 void OfflineReplicas::CheckDamage() {
   cluster::DiskReport::Gaps found;
   parts_.hosted->ForEach([&found](const Partition* partition) {
+    // Any other replica with a bad segment leaves the in-sync set, and is repaired.
+    if (partition->damage().has_bad_segment() && partition->leadership() != nullptr &&
+        !partition->leadership()->CanResign()) {
+      const std::optional<log::UnreadableSegment> segment = partition->log()->unreadable_segment();
+      if (segment.has_value() && ++found.replicas == 1)
+        found = {1, partition->name(), segment->base_offset, segment->end_offset, {}, /*read_error=*/true};
+      return;
+    }
     if (partition->log()->damage().empty()) return;
     const std::vector<Gap> gaps = partition->damage().repair().Gaps();
     if (gaps.empty() || ++found.replicas > 1) return;

@@ -201,18 +201,21 @@ void AddGapWarning(const ClusterHealth& cluster, HealthVerdict* verdict) {
   std::set<int32_t> unheard;
   for (const broker::BrokerId id : named->unheard) unheard.insert(id.value());
   const std::string topic = Printable(named->partition.topic.substr(0, kMaxTopicShown));
+  std::string cause = "no other replica has them.", advice = absl::StrCat("See `synod topic accept-gaps ", topic, "`.");
+  if (named->read_error) {
+    cause = "its disk reports an error, and no other replica can lead.";
+    advice = "Check that disk. See docs/reference/brokers.md#read-errors.";
+  } else if (!unheard.empty()) {
+    cause = BrokerNames(unheard) + " may still have them.";
+    advice = absl::StrCat(
+        "Keep the disks of ", BrokerNames(unheard),
+        ": the records are repaired from there. If those disks are lost, see `synod topic accept-gaps ", topic, "`.");
+  }
   std::string summary =
       absl::StrCat("Broker ", holder, " cannot read the offsets ", named->from_offset, " to ", named->end_offset - 1,
-                   " of ", topic, "-", named->partition.partition, "; ",
-                   unheard.empty() ? "no other replica has them." : BrokerNames(unheard) + " may still have them.");
+                   " of ", topic, "-", named->partition.partition, "; ", cause);
   if (replicas > 1) absl::StrAppend(&summary, " In all, ", replicas, " replicas have such gaps.");
-  AddHealthWarning(summary,
-                   unheard.empty() ? absl::StrCat("See `synod topic accept-gaps ", topic, "`.")
-                                   : absl::StrCat("Keep the disks of ", BrokerNames(unheard),
-                                                  ": the records are repaired from there. If those disks are lost, "
-                                                  "see `synod topic accept-gaps ",
-                                                  topic, "`."),
-                   verdict);
+  AddHealthWarning(summary, advice, verdict);
   verdict->level = "critical";  // consumers stop there
 }
 
