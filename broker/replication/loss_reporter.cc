@@ -38,22 +38,25 @@ bool IsGap(const cluster::Loss& report) {
 bool EndsAtSameRecord(const cluster::LostRange& listed, const cluster::LostRange& gap,
                       const cluster::ClusterImage& image) {
   if (listed.partition != gap.partition || listed.end_offset != gap.end_offset) return false;
-  if (listed.topic_id.empty() || listed.topic_id == gap.topic_id) return true;
-  const cluster::KeptTopic* const kept = image.kept(listed.topic_id);
-  return kept != nullptr && kept->new_id == gap.topic_id;
+  if (listed.topic_id.empty()) return true;
+  TopicId id = listed.topic_id;
+  // The count ends a cycle, which only an edited znode can have.
+  for (size_t left = image.tombstones().size(); left > 0 && id != gap.topic_id && image.kept(id) != nullptr; --left)
+    id = image.kept(id)->new_id;
+  return id == gap.topic_id;
 }
 
 // Each leader of a partition finds its gaps anew, and an entry has the id of only one of its reports. An acknowledged
-// entry does not count, because one without a topic id may be about an earlier topic of the same name.
+// range without a topic id does not count, because it may be about an earlier topic of the same name.
 bool ListsSameGap(const cluster::ClusterImage& image, const cluster::Loss& report) {
   if (!IsGap(report)) return false;
   const cluster::LostRange& gap = report.ranges.front();
-  const auto covers = [&](const cluster::LostRange& listed) {
-    return EndsAtSameRecord(listed, gap, image) && listed.from_offset <= gap.from_offset;
-  };
   return std::ranges::any_of(image.losses().entries(), [&](const auto& entry) {
     const cluster::Loss& listed = entry.second;
-    return listed.kind == report.kind && !listed.acknowledged && std::ranges::any_of(listed.ranges, covers);
+    return listed.kind == report.kind && std::ranges::any_of(listed.ranges, [&](const cluster::LostRange& range) {
+             return !(listed.acknowledged && range.topic_id.empty()) && EndsAtSameRecord(range, gap, image) &&
+                    range.from_offset <= gap.from_offset;
+           });
   });
 }
 

@@ -279,8 +279,9 @@ def test_searches_by_time_and_share_groups_stop_at_gaps(site):
 def test_gaps_are_not_listed_again_after_an_undelete(site):
     start_with_six_segments(site)
     lose_offsets_1_and_3(site)
-    site.synod("topic", "delete", TOPIC)
-    site.synod("topic", "undelete", TOPIC)
+    for _ in range(2):
+        site.synod("topic", "delete", TOPIC)
+        site.synod("topic", "undelete", TOPIC)
     site.synod("produce", TOPIC, "last")
     for broker in site.brokers.values():
         flip_value(broker, b"value-5")
