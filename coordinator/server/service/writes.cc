@@ -295,7 +295,8 @@ std::string Explain(Limit limit) {
     case Limit::kBackupRecords:
       return "the records of backups need an administrator, or ADMIN by name in the ACL of /zookeeper/backups; for a "
              "backup of topics, the right to write the brokers' znodes under its chroot is enough for 64 records of "
-             "8 KiB, and at most 114 in one top-level znode or quota; `synod backups forget` makes room";
+             "8 KiB, while its quota or top-level znode has not used its share of 1,024 records; `synod backups "
+             "forget` makes room";
     case Limit::kNone:
       break;
   }
