@@ -86,6 +86,12 @@ LinkChecker::LinkChecker(const SiteView& source, const SiteView& copy, RecordTru
       const broker::cluster::Loss loss = broker::cluster::DecodeLossOrUnreadable("", *change.data, 0);
       for (const broker::cluster::LostRange& range : loss.ranges) {
         if (loss.kind == broker::cluster::kNotCopiedLoss) reported_.insert(range.partition);
+        // The permits come after the faults. From then on brokers are only killed, which loses nothing.
+        const bool of_a_kill =
+            loss.kind == broker::cluster::kShortLogLoss || loss.kind == broker::cluster::kUncleanElectionLoss;
+        if (of_a_kill && !loss.acknowledged && change.version == 0 && permitted_.contains(range.partition))
+          truth_->Violated(
+              absl::StrCat(range.partition.ToString(), " has a false ", loss.kind, " after a rewind (B32)"));
       }
     }
   });

@@ -245,12 +245,28 @@ void SecondSite::Rewind(const std::vector<broker::TopicPartition>& names) {
     (*parts_.counts)["rewinds after a loss at the source"] += source_loses() ? 1 : 0;
     checker_.OnPermit(name);
   }
+  if (parts_.seed % 5 == 0) return LetOneBrokerMissTheRewind();
   for (const auto& each : brokers_) {
     if (random_.OneIn(2)) continue;
     parts_.world->At(absl::Microseconds(random_.Below(random_.OneIn(2) ? 20'000 : 300'000)),
                      [this, &each] { faults_.CrashOne(*each, CrashKind::kKeepAll); });
   }
   quiet_at_ = parts_.world->now() + absl::Milliseconds(300);
+}
+
+// It returns with its old logs while the others restart.
+void SecondSite::LetOneBrokerMissTheRewind() {
+  ++(*parts_.counts)["rewinds that a broker missed"];
+  SimBroker& absent = *brokers_[random_.Below(brokers_.size())];
+  if (!absent.up()) return;
+  parts_.say(absl::StrCat("second site: kill broker ", absent.id(), " until the others restart"));
+  absent.Crash(CrashKind::kKeepAll);
+  const absl::Duration absence = absl::Milliseconds(random_.Between(100, 4000));
+  parts_.world->At(absence, [this, &absent] {
+    for (const auto& each : brokers_) faults_.CrashOne(*each, CrashKind::kKeepAll);
+    if (!absent.up()) absent.Start();
+  });
+  quiet_at_ = parts_.world->now() + absence;
 }
 
 // As `topic purge`, for segments that lost their topic id in a crash and were quarantined under a new one. Replicas of

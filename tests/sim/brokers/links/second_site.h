@@ -56,6 +56,7 @@ class SecondSite {
   void SetPaused(bool paused);
   void ResetGroup();
   void KeepTombstones();
+  void LetOneBrokerMissTheRewind();
   void PurgeUnidentified(const std::string& topic);
   // In one transaction with the link's znode, as `synod link` does.
   void ChangeTopics(const Edit& edit);
