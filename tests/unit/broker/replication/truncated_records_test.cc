@@ -235,6 +235,19 @@ TEST_F(TruncatedRecordsTest, B27AVerificationReportsABadSectorUntilItIsRepaired)
   EXPECT_EQ(brokers_.Log(2), written_);
 }
 
+TEST_F(TruncatedRecordsTest, B27ALeaderThatCannotHandOverReportsItsBadSector) {
+  const auto reported = [this] { return brokers_.at(1).image.broker(BrokerId(1))->disks.gaps; };
+  brokers_.Crash(2);
+  ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->isr.size() == 1; }));
+  brokers_.disk(1).BreakSector(kFirstSegment, 0);
+  MeetReadError(1);
+  brokers_.Run(absl::Seconds(10));
+  EXPECT_EQ(reported(), (cluster::DiskReport::Gaps{1, {"t", 0}, 0, 3, {}, /*read_error=*/true}));
+  brokers_.Start(2);
+  brokers_.Run(absl::Seconds(20));
+  EXPECT_EQ(reported().replicas, 0);
+}
+
 TEST_F(TruncatedRecordsTest, B27ALongReadErrorOnAllReplicasTruncatesNone) {
   const std::string bytes = brokers_.disk(1).Contents(kFirstSegment);
   for (const int32_t id : {1, 2}) brokers_.disk(id).BreakSector(kFirstSegment, 0);
