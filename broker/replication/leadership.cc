@@ -358,12 +358,11 @@ bool Leadership::SuccessorIsReady() const {
 
 bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* state) const {
   for (const auto& [id, log_dir_id] : state_.eligible) {
-    const auto follower = followers_.find(id);
-    if (follower == followers_.end() || !RegisteredNow(id, follower->second.czxid)) continue;
-    // One that could never reach this leader is still in the life in which it was in sync (B31).
-    const bool cut_off = assignment_.replaceable && !damaged_ && follower->second.synced_offset < 0;
-    if (follower->second.synced_offset < committed && !cut_off) continue;
-    if (assignment_.registered.at(id).log_dir_id != log_dir_id) continue;
+    const auto registered = assignment_.registered.find(id);
+    if (registered == assignment_.registered.end() || registered->second.log_dir_id != log_dir_id) continue;
+    // One that cannot reach an isolated leader cannot confirm its log, which is complete by B31.
+    const int64_t confirmed = CountedOffset(id, registered->second);
+    if (confirmed < committed && !(confirmed < 0 && assignment_.replaceable && !damaged_)) continue;
     state->isr.push_back(id);
     state->registrations[id] = {0, log_dir_id};  // as if it had restarted, so its log is compared
   }

@@ -236,7 +236,7 @@ TEST_F(TruncatedRecordsTest, B27AVerificationReportsABadSectorUntilItIsRepaired)
 }
 
 TEST_F(TruncatedRecordsTest, B27ALeaderThatCannotHandOverReportsItsBadSector) {
-  const auto reported = [this] { return brokers_.at(1).image.broker(BrokerId(1))->disks.gaps; };
+  const auto reported = [this] { return brokers_.at(1).info.disks.gaps; };
   brokers_.Crash(2);
   ASSERT_TRUE(brokers_.RunUntil([&] { return brokers_.State()->isr.size() == 1; }));
   brokers_.disk(1).BreakSector(kFirstSegment, 0);
