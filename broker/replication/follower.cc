@@ -118,6 +118,10 @@ Taken Follower::TakeAnswer(const Answer& answer, ReceiveBuffer* buffer) {
   leader_high_watermark_ = answer.high_watermark;
   diverged_by_compaction_ = false;
   partition_.SetUnacknowledgedFrom(-1);
+  if (agreed_in_ != partition_.epoch() && partition_.rewind().MayBeAbandonedCopy(answer.compacted_offset)) {
+    if (listed_in_sync_) return Taken::kRefused;
+    return MovedIf(replica_log_.StartAnewAt(answer.log_start_offset, "the link has begun its copy again"));
+  }
   Taken taken = TakePurgedOffset(answer.purged_offset, answer.log_start_offset);
   if (taken != Taken::kNothing) return taken;
   if (!partition_.rewind().NoteCompaction(answer.records.value_or(""), answer.compacted_offset, answer.high_watermark))

@@ -44,6 +44,13 @@ bool ReplicaRewind::Pending() const {
                                 log().last_epoch() <= linked.rewind_epoch);
 }
 
+bool ReplicaRewind::MayBeAbandonedCopy(int64_t their_compacted) const {
+  const int64_t start = log().start_offset();
+  return partition_.high_watermark() <= start && start < log().end_offset() && their_compacted > start &&
+         their_compacted != log().compacted_offset() &&
+         partition_.directory()->image().links().topics().contains(partition_.topic_id());
+}
+
 bool ReplicaRewind::Store(const log::RewindState& state) { return replica_log_.Succeeded(log().SetRewindState(state)); }
 
 bool ReplicaRewind::NoteCompaction(std::string_view batches, int64_t their_compacted, int64_t their_end) {

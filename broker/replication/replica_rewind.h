@@ -29,6 +29,10 @@ class ReplicaRewind {
   void OnLeading() { following_ = false; }
   // The last records may yet be cut, so compaction must not use them.
   bool Pending() const;
+  // If a leader is lost before it has committed a link's first records, the next one copies them again, with the same
+  // offsets and epochs. The source may have removed values and their tombstones since, so what this follower has of
+  // the first attempt must go (C4). `their_compacted` is the leader's compacted offset, or -1.
+  bool MayBeAbandonedCopy(int64_t their_compacted) const;
 
   // Call for every fetch from a leader or source, before its `batches` are appended. `their_compacted` is that log's
   // compacted offset, or -1; `their_end` is its high watermark. False: they must not be appended.

@@ -166,6 +166,28 @@ TEST(RewindTest, ALeaderDoesNotClaimARestartWhileItHasItsOldRecords) {
   EXPECT_EQ(log.end_offset(), 0);
 }
 
+TEST(RewindTest, AFirstCopyThatWasNeverCommittedGivesWayToACompactedOne) {
+  RewoundCluster brokers;
+  brokers.Permit(RewindAction::kCopyAgain);
+  brokers.CopyAgain(0);
+  brokers.Run(2 * brokers.options.high_watermark_checkpoint_interval);
+  brokers.CopyAgain(3);
+  brokers.Crash(1, sim::CrashKind::kKeepAll);
+  brokers.AwaitInSync(2);
+  brokers.Run(absl::Seconds(1));
+  ASSERT_EQ(brokers.Leader()->log()->end_offset(), 0);
+
+  // The source has removed the offsets 0 and 1 meanwhile.
+  std::string batches;
+  for (const int64_t offset : {2, 3})
+    batches += log::Stamped(BatchBuilder().Add("k" + std::to_string(offset), "new", log::kNow).Build(), offset, 0);
+  ASSERT_TRUE(brokers.Leader()->rewind().NoteCompaction(batches, /*their_compacted=*/4, /*their_end=*/4));
+  ASSERT_TRUE(brokers.Leader()->AppendCopied(batches).ok());
+  brokers.Start(1);
+  brokers.AwaitInSync(3);
+  EXPECT_EQ(brokers.Log(1), brokers.Log(2));
+}
+
 TEST(RewindTest, AHighWatermarkFromBeforeARewindShowsNoLoss) {
   RewoundCluster brokers;
   brokers.Run(2 * brokers.options.high_watermark_checkpoint_interval);
