@@ -45,10 +45,12 @@ bool ReplicaRewind::Pending() const {
 }
 
 bool ReplicaRewind::MayBeAbandonedCopy(int64_t their_compacted) const {
+  // A link is at most two fetches ahead of the high watermark. A longer log has only lost the stored one.
+  constexpr int64_t kUncommittedBytesMax = 8 << 20;
   const int64_t start = log().start_offset();
   return partition_.high_watermark() <= start && start < log().end_offset() && their_compacted > start &&
-         their_compacted != log().compacted_offset() &&
-         partition_.directory()->image().links().topics().contains(partition_.topic_id());
+         their_compacted != log().compacted_offset() && log().size_bytes() <= kUncommittedBytesMax &&
+         partition_.directory()->image().links().Following(partition_.topic_id()) != nullptr;
 }
 
 bool ReplicaRewind::Store(const log::RewindState& state) { return replica_log_.Succeeded(log().SetRewindState(state)); }

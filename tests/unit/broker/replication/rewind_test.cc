@@ -7,6 +7,7 @@
 #include "broker/cluster/links/link_rewind.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
+#include "broker/replication/replica_rewind.h"
 #include "tests/support/replica_cluster.h"
 #include "tests/unit/broker/log/transaction_harness.h"
 
