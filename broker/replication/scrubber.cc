@@ -85,7 +85,12 @@ void Scrubber::Store() {
 // ---- steps ----
 
 void Scrubber::Request(const TopicPartition& name) {
-  if (!requested_.try_emplace(name).second) return;
+  const Partition* const partition = parts_.find(name);
+  if (partition == nullptr) return;
+  Job& job = requested_[name];
+  if (job.topic_id == partition->topic_id()) return;
+  job = Job();
+  job.topic_id = partition->topic_id();
   found_.erase(name);
   if (!working_ && requested_.size() == 1) StepAfter(absl::ZeroDuration());
 }
@@ -93,7 +98,8 @@ void Scrubber::Request(const TopicPartition& name) {
 std::optional<int64_t> Scrubber::RemainingBytes(const TopicPartition& name) const {
   const auto job = requested_.find(name);
   const Partition* const partition = parts_.find(name);
-  if (job == requested_.end() || partition == nullptr) return std::nullopt;
+  if (job == requested_.end() || partition == nullptr || job->second.topic_id != partition->topic_id())
+    return std::nullopt;
   if (job->second.end_offset < 0) return partition->log()->size_bytes();
   return static_cast<int64_t>(partition->log()->ReadableBytes(job->second.place.offset, job->second.end_offset));
 }
@@ -168,6 +174,8 @@ bool Scrubber::Advance(const TopicPartition& name, Job* job, bool requested) {
   Partition* const partition = parts_.find(name);
   // A move copies the replica without verifying it, so the job follows it to its new directory.
   if (partition == nullptr || partition->retired() || partition->broken()) return false;
+  if (job->topic_id.empty()) job->topic_id = partition->topic_id();
+  if (job->topic_id != partition->topic_id()) return false;
   if (!partition->directory()->responsive()) {
     StepAfter(kScrubRetry);
     return true;
@@ -192,9 +200,11 @@ bool Scrubber::Advance(const TopicPartition& name, Job* job, bool requested) {
   const auto result = std::make_shared<log::SegmentCheck::Result>();
   const double rate = std::min(requested ? HUGE_VAL : pass_rate_, static_cast<double>(parts_.options->scrub_max_rate));
   RunOnWorker([check = *std::move(check), result] { *result = check.Run(); },
-              [this, name, job, result, rate, checked = partition->directory(), began = parts_.clock->Monotonic()] {
+              [this, name, job, result, rate, id = job->topic_id, checked = partition->directory(),
+               began = parts_.clock->Monotonic()] {
                 // After a move the check is repeated, because the ids of files belong to their directory.
-                if (const Partition* const now = parts_.find(name); now == nullptr || now->directory() == checked)
+                const Partition* const now = parts_.find(name);
+                if (job->topic_id == id && (now == nullptr || (now->directory() == checked && now->topic_id() == id)))
                   OnChecked(name, job, *result);
                 const absl::Duration took = std::min(parts_.clock->Monotonic() - began, absl::Seconds(1));
                 const absl::Duration pause =

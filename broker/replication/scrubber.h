@@ -69,6 +69,7 @@ class Scrubber {
     int64_t end_offset = -1;  // -1: it has not begun
     uint64_t rewrites = 0;
     int64_t read_until = -1;  // the log itself must read this far, to confirm a suspicion
+    TopicId topic_id = {};    // a later topic of the same name is not this job's; empty: not known yet
   };
 
   std::string Encode() const;

@@ -413,6 +413,23 @@ TEST_F(ReplicaRepairTest, AGapKeepsTheMarkerOfATransactionThatARepairBroughtBack
             (std::vector<log::AbortedTransaction>{{7, 25, 26}}));
 }
 
+TEST_F(ReplicaRepairTest, ARecreatedTopicInheritsNoVerification) {
+  cluster_.options.scrub_max_rate = 1;
+  Restart(1);
+  cluster_.Run(absl::Seconds(5));
+  ScrubberOf(1).Request({"t", 0});
+  cluster_.Run(absl::Seconds(1));
+  ASSERT_TRUE(ScrubberOf(1).RemainingBytes({"t", 0}).has_value());
+  cluster_.DeleteTopic("t");
+  cluster_.Run(absl::Seconds(1));
+  cluster_.CreateTopic("t", {1, 2, 3});
+  cluster_.Run(absl::Seconds(1));
+  Write();
+  EXPECT_EQ(ScrubberOf(1).RemainingBytes({"t", 0}), std::nullopt);
+  ScrubberOf(1).Request({"t", 0});
+  EXPECT_EQ(ScrubberOf(1).RemainingBytes({"t", 0}), cluster_.Replica(1)->log()->size_bytes());
+}
+
 TEST_F(ReplicaRepairTest, TheStartOffsetPassesAGap) {
   for (int32_t id = 1; id <= 3; ++id) Flip(id, 4);
   for (int32_t id = 1; id <= 3; ++id) Meet(id, 4);
