@@ -129,6 +129,7 @@ int DownloadBucket(Environment& env, stores::ObjectStore* store, const std::stri
   if (!downloaded.ok() && interrupts.interrupted())
     return env.Interrupted(spool ? "nothing was verified" : "run the command again to continue the download");
   if (!downloaded.ok()) return env.Fail(downloaded.status());
+  for (const std::string& notice : downloaded->notices) env.Notice("warning: " + notice);
   int code = kExitOk;
   for (const std::string& damage : downloaded->damage) code = env.Fail(absl::DataLossError(damage));
   const auto verify = [&](const std::string& archive) {

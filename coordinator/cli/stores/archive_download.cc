@@ -28,18 +28,24 @@ bool HasEndedBackup(const StoredChain& chain) {
 
 // Leaves what a restore can use: no unfinished backup, and no log before the first backup, which pruning is deleting.
 absl::StatusOr<std::vector<StoredChain>> ListUsable(ObjectStore* store, const StoredOwner& owner,
-                                                    std::vector<std::string>* damage) {
+                                                    DownloadedArchive* result) {
   SYNOD_ASSIGN_OR_RETURN(std::vector<StoredChain> chains, ListChains(store));
   for (StoredChain& chain : chains)
     std::erase_if(chain.files, [](const auto& file) { return file.second.is_backup && !file.second.ended; });
   std::erase_if(chains, [](const StoredChain& chain) { return chain.files.empty(); });
   if (!chains.empty() && !HasEndedBackup(chains.back())) {
-    damage->push_back(absl::StrCat("the backup in ", store->Where(kArchiveFolder + chains.back().id),
-                                   " is missing or truncated, so the newest states cannot be restored"));
+    result->damage.push_back(absl::StrCat("the backup in ", store->Where(kArchiveFolder + chains.back().id),
+                                          " is missing or truncated, so the newest states cannot be restored"));
   } else if (std::ranges::none_of(chains, [&](const StoredChain& one) { return one.named_ms >= owner.stored_ms; })) {
-    damage->push_back(absl::StrCat("the newest objects in ", store->Where(kArchiveFolder),
-                                   " are missing: the archive had reached ",
-                                   absl::FormatTime(absl::FromUnixMillis(owner.stored_ms), absl::UTCTimeZone())));
+    result->damage.push_back(
+        absl::StrCat("the newest objects in ", store->Where(kArchiveFolder), " are missing: the archive had reached ",
+                     absl::FormatTime(absl::FromUnixMillis(owner.stored_ms), absl::UTCTimeZone())));
+  }
+  for (const StoredChain& chain : chains) {
+    if (HasEndedBackup(chain) || &chain == &chains.back()) continue;
+    result->notices.push_back(absl::StrCat("the older log in ", store->Where(kArchiveFolder + chain.id),
+                                           " has no backup and is left out; unless pruning has begun to delete it, "
+                                           "its backup is lost"));
   }
   std::erase_if(chains, [](const StoredChain& chain) { return !HasEndedBackup(chain); });
   if (chains.empty()) return absl::NotFoundError(store->Where("") + " has no backup of the ensemble");
@@ -74,14 +80,14 @@ class ArchiveDownload {
     std::set<std::string> tried;
     for (int round = 0; round < kDownloadRoundsMax; ++round) {
       SYNOD_ASSIGN_OR_RETURN(const StoredOwner owner, StoredOwner::Read(store_));
-      std::vector<std::string> damage;
-      SYNOD_ASSIGN_OR_RETURN(const std::vector<StoredChain> chains, ListUsable(store_, owner, &damage));
+      DownloadedArchive listed;
+      SYNOD_ASSIGN_OR_RETURN(const std::vector<StoredChain> chains, ListUsable(store_, owner, &listed));
       std::set<std::string> names = PartNames(chains);
       // What looked like damage is real, unless pruning has deleted something since.
       if (round > 0 && std::ranges::includes(names, tried)) return Finish(owner);
       if (round == 0) SYNOD_RETURN_IF_ERROR(PrepareDirectory());
       tried = std::move(names);
-      result_.damage = std::move(damage);
+      result_ = std::move(listed);
       SYNOD_RETURN_IF_ERROR(StageAll(chains, tried.size()));
       if (result_.damage.empty()) return Finish(owner);
     }
@@ -194,6 +200,15 @@ class ArchiveDownload {
     for (const auto& [chain, lineage] : lineages_) {
       if (absl::StrFormat("%016x", lineage.value()) == owner.lineage) current = lineage;
     }
+    // Nothing can be restored from a chain without an intact backup, and nothing tells its lineage. If it may be from
+    // before a take-over, it is kept out of the directories, whose archives are whole without it.
+    const auto is_current = [&](const auto& entry) { return entry.second == current; };
+    const auto first_current = std::ranges::find_if(lineages_, is_current);
+    const auto is_unplaced = [&](uint64_t chain) {
+      return owner.takeovers > 0 && !lineages_.contains(chain) && first_current != lineages_.end() &&
+             chain < first_current->first;
+    };
+    std::erase_if(staged_, [&](const backup::ArchiveFile& file) { return is_unplaced(file.chain); });
     const auto archive_of = [&](uint64_t chain) {
       const auto lineage = lineages_.find(chain);
       const bool other = lineage != lineages_.end() && lineage->second != current;
@@ -201,8 +216,16 @@ class ArchiveDownload {
     };
     std::map<std::string, std::vector<std::string>> damage = {{directory_, {}}};  // by archive
     for (const auto& [chain, lineage] : lineages_) damage.try_emplace(archive_of(chain));
-    for (const std::string& line : result_.damage)
-      damage[chain_of_damage_.contains(line) ? archive_of(chain_of_damage_.at(line)) : directory_].push_back(line);
+    for (std::string& line : result_.damage) {
+      const auto chain = chain_of_damage_.find(line);
+      if (chain == chain_of_damage_.end()) {
+        damage[directory_].push_back(line);
+      } else if (is_unplaced(chain->second)) {
+        line += "; it is older than the backups of the current lineage, which do not need it";
+      } else {
+        damage[archive_of(chain->second)].push_back(line);
+      }
+    }
     for (const auto& [archive, lines] : damage) {
       SYNOD_RETURN_IF_ERROR(fs_->CreateDirectories(archive));
       SYNOD_RETURN_IF_ERROR(RecordDownloadErrors(fs_, archive, lines));

@@ -23,6 +23,7 @@ std::string LineageDirectory(const std::string& directory, EnsembleId lineage);
 struct DownloadedArchive {
   std::vector<std::string> other_lineages;  // their directories
   std::vector<std::string> damage;          // what is missing or damaged, and what the directory lacks for it
+  std::vector<std::string> notices;         // what is left out, and may or may not be damage
 };
 
 // `directory` is new, empty, or left by a download that failed, which this continues. It has no archive until all is

@@ -241,6 +241,20 @@ TEST_F(StoredArchiveTest, P6DamageIsRecordedInTheDirectoryOfItsLineage) {
   EXPECT_FALSE(fs_.Exists(directory + "/" + kDownloadErrorsFile));
 }
 
+TEST_F(StoredArchiveTest, P6AnEarlierLineageWithoutABackupIsNamedAndNotBlamedOnTheCurrentOne) {
+  const auto follower = Start(&original_);
+  ASSERT_TRUE(StartChain(*follower).ok() && Advance(*follower).ok());
+  const std::vector<std::string> parts = bucket_.Names(".backup/");
+  ArchivedEnsemble clone{.id = 2, .lineage = 2, .founded_ms = now_ms_ + 1, .index = 4};
+  ASSERT_EQ(BackUpOnce(&clone, /*take_over=*/true), absl::OkStatus());
+  bucket_.objects[parts.front()][0] ^= 1;
+  EXPECT_THAT(Download().value().damage, ::testing::ElementsAre(::testing::HasSubstr("do not need it")));
+  EXPECT_FALSE(fs_.Exists(Downloads() + "/" + kDownloadErrorsFile));
+  EXPECT_EQ(*Restore(Downloads()), Reached(2, 4));
+  for (const std::string& name : parts) bucket_.objects.erase(name);
+  EXPECT_THAT(Download().value().notices, ::testing::ElementsAre(::testing::HasSubstr("has no backup")));
+}
+
 TEST_F(StoredArchiveTest, P7ARestoredEnsembleContinuesOnlyIfItsOriginalHasStoredNothingSince) {
   for (const bool as_release_04 : {false, true}) {
     bucket_.objects.clear();
