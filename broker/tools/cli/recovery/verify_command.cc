@@ -99,7 +99,7 @@ bool PrintVerified(Environment& env, int32_t id, const Verified& verified) {
     for (const auto& range : replica.ranges) {
       ranges.push_back({{"from_offset", range.from_offset}, {"end_offset", range.to_offset}});
       absl::StrAppend(&text, "  ", name, ": offsets ", range.from_offset, " to ", range.to_offset - 1,
-                      " are damaged, and no replica has supplied them\n");
+                      " are damaged or unreadable, and no replica has supplied them\n");
     }
     if (replica.more_ranges)
       absl::StrAppend(&text, "  ", name, ": more ranges are damaged; `synod topic accept-gaps` lists all gaps\n");
