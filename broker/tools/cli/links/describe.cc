@@ -61,8 +61,10 @@ std::string SeenGroupsText(const JsonValue& seen) {
 void PrintLinkHeading(const JsonValue& link, std::ostream& out) {
   const auto throttle = link["throttle"].get<int64_t>();
   const bool ended = link["ended"] == true;
-  out << "State:          " << LinkCell(link["state"])
-      << (link["state"] == "paused" ? "; nothing is copied until `synod link resume`" : "")
+  const char* const if_paused = ended && link["following"] == 0
+                                    ? "; run an interrupted `synod link reverse` again, or else `synod link resume`"
+                                    : "; nothing is copied until `synod link resume`";
+  out << "State:          " << LinkCell(link["state"]) << (link["state"] == "paused" ? if_paused : "")
       << "\nSource cluster: " << LinkCell(link["source_cluster"])
       << "\nTopics:         " << SelectionText(link["topic_pattern"], link["excluded_topics"])
       << (ended ? " (no new ones, because the link was promoted)" : "")

@@ -24,8 +24,9 @@ absl::Status AtSource(const absl::Status& status) {
 // Its progress is in the znodes of the two links, so it can be interrupted and run again:
 //   1. The new link is created without topics and groups, and shows that the source's brokers reach this cluster.
 //   2. The old link is promoted.
-//   3. The source's topics are attached to the new link, which gets the old one's settings with the last of them.
-//   4. The old link is deleted.
+//   3. The old link is paused, or it would report the records that the source now copies from here as stranded.
+//   4. The source's topics are attached to the new link, which gets the old one's settings with the last of them.
+//   5. The old link is deleted.
 class Reversal {
  public:
   Reversal(LinkCommand* command, client::BlockingClient* source_ensemble)
@@ -54,7 +55,8 @@ class Reversal {
     }
     const int64_t began_ms = SystemClock().WallMillis();
     if (!IsPromoted(*old) || !begun.ok()) SYNOD_RETURN_IF_ERROR(ProbeAndPromote(*old, begun.ok()));
-    absl::Status status = attached ? absl::OkStatus() : Attach(old->Following(), began_ms);
+    absl::Status status = command_.store.Change(o_.name, {}, nullptr, [](cluster::Link* link) { link->paused = true; });
+    if (status.ok() && !attached) status = Attach(old->Following(), began_ms);
     if (status.ok()) status = DeleteOldLink();
     if (status.ok()) return AwaitCopying();
     return absl::FailedPreconditionError(absl::StrCat(
@@ -83,7 +85,7 @@ class Reversal {
   StoredLink NewLink(const StoredLink& old, const StoredLink& begun) const {
     StoredLink link{o_.new_name, old.link};
     link.link.source_cluster = command_.local->metadata().cluster_id;
-    link.link.ended = false;
+    link.link.ended = link.link.paused = false;
     link.link.replication_factor = 0;
     const kafka::Topics &here = command_.local->metadata().topics, &there = command_.source->metadata().topics;
     for (const auto& [name, topic] : old.topics) {
