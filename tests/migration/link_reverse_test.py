@@ -1,4 +1,4 @@
-"""`synod link reverse` between two Synod sites."""
+"""Two Synod sites exchange their roles: by `synod link reverse`, and by a failover and a rewind."""
 import json
 import subprocess
 import sys
@@ -120,6 +120,36 @@ def test_it_goes_on_although_the_topics_that_it_has_attached_are_being_copied(si
     reverse(west, east, "east", "west", "--execute")
     assert (east.describe("west")["topic_pattern"], links_of(west)) == ("[a-z]+", [])
     check_roles(west, east, ["orders"], "afterwards")
+
+
+def test_records_that_are_copied_back_before_it_has_ended_are_not_stranded(sites):
+    east, west = sites
+    east.source_file("west", west.bootstrap())
+    west.wait_healthy("east", 2)
+    west.synod("acl", "set", "/synod/linked_topics", "world:anyone:crwa")  # the last step deletes its children
+    assert "Run the command again" in reverse(west, east, "east", "west", "--execute", code=1)
+    check_roles(west, east, ["orders"], "at west")
+    assert "run an interrupted `synod link reverse` again" in west.synod("link", "describe", "east")
+    assert not west.faults("east")
+    west.synod("acl", "set", "/synod/linked_topics", "world:anyone:cdrwa")
+    reverse(west, east, "east", "west", "--execute")
+    assert (east.describe("west")["state"], links_of(west)) == ("copying", [])
+
+
+def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):
+    east, west = sites
+    west.wait_healthy("east", 2)
+    west.synod("link", "failover", "east", "--execute")
+    west.synod("link", "delete", "east")
+    for partition in "01":
+        east.produce("orders", ["only at east"], "-p", partition)
+    source = east.source_file("west", west.bootstrap())
+    east.synod("link", "create", "west", "--topics", "orders", "--attach", *source)
+    east.synod("link", "rewind", "west", *source, "--execute")
+    east.synod("link", "failover", "west", "--execute")
+    assert east.records("orders") == west.records("orders")
+    wait(lambda: east.describe("west")["watched_partitions"] == 2, "the source's ends are compared")
+    assert not east.faults("west")
 
 
 if __name__ == "__main__":

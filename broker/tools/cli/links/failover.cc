@@ -22,14 +22,6 @@ namespace {
 
 namespace cluster = broker::cluster;
 
-// Leaves out the partitions whose leader does not answer: a failover must work while brokers are down here too.
-Offsets OffsetsOfLivingLeaders(LinkCommand& command, const std::vector<TopicPartition>& partitions, int64_t time) {
-  Offsets offsets;
-  for (const auto& [leader, led] : command.local->ByLeader(partitions))
-    offsets.merge(OffsetsFromLeaders(*command.local, led, time).value_or(kafka::ListedOffsets()).offsets);
-  return offsets;
-}
-
 // With the two znodes of the offset here, and the partition's first offset. Empty: it skips nothing.
 std::string WhyGroupSkips(const cluster::SeenOffset& seen, const client::ReadResult& offset,
                           const client::ReadResult& details, int64_t start) {
@@ -65,7 +57,7 @@ absl::Status WarnOfSkippingGroups(LinkCommand& command, const StoredLink& link,
     }
   }
   SYNOD_ASSIGN_OR_RETURN(const auto stored, command.store.GetAll(paths));
-  Offsets starts = OffsetsOfLivingLeaders(command, {read.begin(), read.end()}, kafka::kEarliest);
+  Offsets starts = OffsetsThatLeadersTell(*command.local, {read.begin(), read.end()}, kafka::kEarliest).offsets;
   std::vector<std::string> leaderless, doubts;
   for (const TopicPartition& partition : read) {
     if (starts.try_emplace(partition, -1).second) leaderless.push_back(partition.ToString());
@@ -160,7 +152,8 @@ absl::Status FailOverLink(LinkCommand& command) {
     command.Say("plan", "Nothing was changed; add --execute to do this.");
     return absl::OkStatus();
   }
-  const Offsets ends = OffsetsOfLivingLeaders(command, partitions, kafka::kLatest);
+  // A partition whose leader is down has none, and one whose leader is changing gets a moment.
+  const Offsets ends = KnownOffsetsOf(*command.local, partitions).value_or(KnownOffsets()).end.offsets;
   cluster::Loss loss{.kind = cluster::kFailoverLoss,
                      .reason = absl::StrCat("`synod link failover` gave up the records that link ", link.name,
                                             " had not copied; at its last report it was ", link.report.lag.records,

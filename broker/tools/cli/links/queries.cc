@@ -145,6 +145,31 @@ absl::StatusOr<Offsets> AllOffsets(BrokerConnections& brokers, const std::vector
   return std::move(all.offsets);
 }
 
+absl::Status CheckLeadersServe(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions) {
+  for (const TopicPartition& partition : partitions) {
+    if (brokers.LeaderOf(partition) < 0) return LeaderlessRefusal(partition);
+  }
+  const auto list = [&](kafka::KafkaConnection& to, const std::vector<TopicPartition>& led) {
+    broker::protocol::ListOffsetsRequest request;
+    for (const TopicPartition& name : led) {
+      if (request.topics.empty() || request.topics.back().name != name.topic)
+        request.topics.push_back({name.topic, {}});
+      request.topics.back().partitions.push_back({.partition_index = name.partition,
+                                                  .current_leader_epoch = brokers.metadata().Find(name)->leader_epoch,
+                                                  .timestamp = kafka::kLatest});
+    }
+    return kafka::Call(to, request);
+  };
+  for (const auto& [leader, response] : AskTheLeaders(brokers, partitions, list)) {
+    SYNOD_RETURN_IF_ERROR(response.status());
+    for (const auto& topic : response->topics) {
+      for (const auto& answer : topic.partitions)
+        SYNOD_RETURN_IF_ERROR(PartitionRefusal({topic.name, answer.partition_index}, answer.error_code));
+    }
+  }
+  return absl::OkStatus();
+}
+
 // One fetch for each: only a response's first batch is sent whatever its size, and without those that follow it.
 std::map<TopicPartition, FoundBatch> BatchesAt(BrokerConnections& brokers, const Offsets& offsets) {
   std::map<TopicPartition, FoundBatch> batches;

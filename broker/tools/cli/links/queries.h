@@ -24,6 +24,9 @@ std::vector<TopicPartition> PartitionsOfTopics(const BrokerConnections& brokers,
 absl::StatusOr<Offsets> AllOffsets(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                    int64_t time, kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);
 
+// Unavailable unless each partition has a leader that has taken up the leader epoch which the metadata shows.
+absl::Status CheckLeadersServe(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions);
+
 // nullopt: it was deleted or compacted. Unimplemented: it has an old message format. PermissionDenied, or Unavailable.
 using FoundBatch = absl::StatusOr<std::optional<broker::BatchHeader>>;
 // For each partition, the batch that has its offset. Every one is downloaded whole.

@@ -8,6 +8,7 @@
 #include "broker/tools/cli/links/link_command.h"
 #include "broker/tools/cli/links/queries.h"
 #include "broker/tools/cli/links/rewind_survey.h"
+#include "coordinator/cli/waiting.h"
 
 namespace synod::cli {
 namespace {
@@ -120,19 +121,48 @@ absl::StatusOr<RestoredGroups> GroupsToSetBack(LinkCommand& command, const Store
   return lowered;
 }
 
-absl::Status WriteRewindPermits(LinkCommand& command, const RewindSurvey& survey) {
+// A leader applies its permit before it serves in an epoch from the topic's floor on. Until then a failover would
+// withdraw the permit, and leave some partitions rewound and others not.
+absl::Status AwaitRewoundLeaders(LinkCommand& command, const std::vector<std::string>& topics) {
+  const auto overdue = [&command](const std::string& why) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the rewind is not finished after --wait ", absl::FormatDuration(command.options.wait), " (", why,
+                     "). The brokers go on with it; see `synod health`, and run the command again to wait for them"));
+  };
+  const auto obstacle = [&](const Interrupts&) -> absl::StatusOr<std::string> {
+    SYNOD_ASSIGN_OR_RETURN(const StoredLink link, command.ReadLink());
+    SYNOD_RETURN_IF_ERROR(link.Select(topics).status());
+    SYNOD_RETURN_IF_ERROR(command.local->Refresh());
+    const std::vector<TopicPartition> partitions = PartitionsOfTopics(*command.local, topics);
+    for (const TopicPartition& name : partitions) {
+      const StoredLink::Topic& topic = link.topics.at(name.topic);
+      if (topic.promoted)
+        return absl::FailedPreconditionError("topic " + name.topic +
+                                             " was promoted meanwhile, and may still have records that were to be cut");
+      if (command.local->metadata().Find(name)->leader_epoch < topic.epoch_floor.value())
+        return name.ToString() + " waits for a new leader epoch";
+    }
+    SYNOD_RETURN_IF_ERROR(CheckLeadersServe(*command.local, partitions));
+    return "";
+  };
+  return WaitUntilClear(command.env, {command.options.wait, overdue}, obstacle);
+}
+
+absl::Status RewindPartitions(LinkCommand& command, const RewindSurvey& survey) {
   std::map<std::string, std::map<int32_t, cluster::RewindPlan>> plans;
   std::vector<std::string> topics;
   for (const auto& [name, partition] : survey) {
     if (!plans.contains(name.topic)) topics.push_back(name.topic);
     plans[name.topic][name.partition] = partition.plan;
   }
-  return command.store.Change(command.options.name, topics, [&](StoredLink::Topic* topic, auto*) {
+  const auto permit = [&](StoredLink::Topic* topic, auto*) {
     int32_t highest = 0;
     for (const auto& [index, partition] : command.local->metadata().topics.at(topic->name).partitions)
       highest = std::max(highest, partition.leader_epoch);
     return cluster::PermitRewind(plans.at(topic->name), broker::LeaderEpoch(highest), topic);
-  });
+  };
+  SYNOD_RETURN_IF_ERROR(command.store.Change(command.options.name, topics, permit));
+  return AwaitRewoundLeaders(command, topics);
 }
 
 }  // namespace
@@ -168,11 +198,11 @@ absl::Status RewindLink(LinkCommand& command) {
   if (command.options.execute) {
     // The groups first: a second run no longer finds the cuts.
     if (!groups.empty()) SYNOD_RETURN_IF_ERROR(CommitRestoredGroups(*command.local, groups));
-    if (!survey.empty()) SYNOD_RETURN_IF_ERROR(WriteRewindPermits(command, survey));
+    if (!survey.empty()) SYNOD_RETURN_IF_ERROR(RewindPartitions(command, survey));
     if (changes)
       command.Say(
           "done",
-          "The brokers now move these records to quarantine (`synod topic quarantine`), and follow the source.");
+          "The leaders have moved these records to quarantine (`synod topic quarantine`), and follow the source.");
   } else if (!survey.empty() || !groups.empty()) {
     command.Say("plan", "Nothing was changed; add --execute to follow the source.");
   }
