@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -146,7 +147,9 @@ class ArchiveDownload {
       // A restore then starts from the backup before it.
       const absl::StatusOr<backup::Header> header = backup::ReadBackup(fs_, staged.path, /*sink=*/nullptr);
       if (!absl::IsDataLoss(header.status())) SYNOD_RETURN_IF_ERROR(header.status());
-      if (header.ok()) lineages_[staged.chain] = header->lineage;
+      // The header has a checksum of its own.
+      if (const auto start = header.ok() ? header : backup::ReadHeader(fs_, staged.path); start.ok())
+        lineages_[staged.chain] = start->lineage;
       if (!header.ok()) staged.path.clear();
     }
     if (damage.empty() && staged.path.empty())
@@ -197,18 +200,13 @@ class ArchiveDownload {
   absl::StatusOr<DownloadedArchive> Finish(const StoredOwner& owner) {
     std::optional<EnsembleId> current;
     if (!lineages_.empty()) current = lineages_.rbegin()->second;
-    for (const auto& [chain, lineage] : lineages_) {
-      if (absl::StrFormat("%016x", lineage.value()) == owner.lineage) current = lineage;
+    if (uint64_t id = 0;
+        owner.lineage.has_value() && owner.lineage->size() == 16 && absl::SimpleHexAtoi(*owner.lineage, &id)) {
+      // A damaged name is no reason to move the only lineage away.
+      const bool confirmed = owner.history.has_value() && owner.history->lineage == *owner.lineage;
+      const auto is_named = [id](const auto& entry) { return entry.second.value() == id; };
+      if (confirmed || std::ranges::any_of(lineages_, is_named)) current = EnsembleId(id);
     }
-    // Nothing can be restored from a chain without an intact backup, and nothing tells its lineage. If it may be from
-    // before a take-over, it is kept out of the directories, whose archives are whole without it.
-    const auto is_current = [&](const auto& entry) { return entry.second == current; };
-    const auto first_current = std::ranges::find_if(lineages_, is_current);
-    const auto is_unplaced = [&](uint64_t chain) {
-      return owner.takeovers > 0 && !lineages_.contains(chain) && first_current != lineages_.end() &&
-             chain < first_current->first;
-    };
-    std::erase_if(staged_, [&](const backup::ArchiveFile& file) { return is_unplaced(file.chain); });
     const auto archive_of = [&](uint64_t chain) {
       const auto lineage = lineages_.find(chain);
       const bool other = lineage != lineages_.end() && lineage->second != current;
@@ -218,13 +216,10 @@ class ArchiveDownload {
     for (const auto& [chain, lineage] : lineages_) damage.try_emplace(archive_of(chain));
     for (std::string& line : result_.damage) {
       const auto chain = chain_of_damage_.find(line);
-      if (chain == chain_of_damage_.end()) {
-        damage[directory_].push_back(line);
-      } else if (is_unplaced(chain->second)) {
-        line += "; it is older than the backups of the current lineage, which do not need it";
-      } else {
-        damage[archive_of(chain->second)].push_back(line);
-      }
+      const std::string archive = chain == chain_of_damage_.end() ? directory_ : archive_of(chain->second);
+      if (chain != chain_of_damage_.end() && !lineages_.contains(chain->second) && owner.takeovers > 0)
+        line += "; its lineage cannot be read, and may be an earlier one";
+      damage[archive].push_back(line);
     }
     for (const auto& [archive, lines] : damage) {
       SYNOD_RETURN_IF_ERROR(fs_->CreateDirectories(archive));

@@ -247,10 +247,19 @@ TEST_F(StoredArchiveTest, P6AnEarlierLineageWithoutABackupIsNamedAndNotBlamedOnT
   const std::vector<std::string> parts = bucket_.Names(".backup/");
   ArchivedEnsemble clone{.id = 2, .lineage = 2, .founded_ms = now_ms_ + 1, .index = 4};
   ASSERT_EQ(BackUpOnce(&clone, /*take_over=*/true), absl::OkStatus());
-  bucket_.objects[parts.front()][0] ^= 1;
-  EXPECT_THAT(Download().value().damage, ::testing::ElementsAre(::testing::HasSubstr("do not need it")));
+  const auto whole = bucket_.objects;
+  bucket_.objects[parts.back()].back() ^= 1;
+  ASSERT_EQ(Download().value().damage.size(), 1U);
   EXPECT_FALSE(fs_.Exists(Downloads() + "/" + kDownloadErrorsFile));
-  EXPECT_EQ(*Restore(Downloads()), Reached(2, 4));
+  bucket_.objects[parts.front()][0] ^= 1;
+  EXPECT_THAT(Download().value().damage, ::testing::ElementsAre(::testing::HasSubstr("may be an earlier one")));
+  bucket_.objects = whole;
+  std::erase_if(bucket_.objects, [&](const auto& one) {
+    return one.first.ends_with("-end") && std::ranges::count(parts, one.first) == 0;
+  });
+  ASSERT_EQ(Download().value().other_lineages.size(), 1U)
+      << "the earlier lineage does not stand in for the current one";
+  bucket_.objects = whole;
   for (const std::string& name : parts) bucket_.objects.erase(name);
   EXPECT_THAT(Download().value().notices, ::testing::ElementsAre(::testing::HasSubstr("has no backup")));
 }
