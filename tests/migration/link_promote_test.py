@@ -241,6 +241,7 @@ def test_what_is_hidden_is_not_taken_for_absent(sites):
         plan_says("may not describe them at the source: seen", 1)
         acl("add", "--topic", "seen")
         plan_says("may not describe these topics at the source: seen", 1)
+        assert "may not describe these topics at the source: seen" in west.synod("link", "rewind", "seen", *near, code=1)
 
 
 if __name__ == "__main__":

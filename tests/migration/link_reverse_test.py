@@ -131,6 +131,7 @@ def test_records_that_are_copied_back_before_it_has_ended_are_not_stranded(sites
     check_roles(west, east, ["orders"], "at west")
     assert "run an interrupted `synod link reverse` again" in west.synod("link", "describe", "east")
     assert not west.faults("east")
+    assert "is paused" in west.synod("link", "unfence", "east", "--source-config", west.links / "east.properties", "--force", code=1)
     west.synod("acl", "set", "/synod/linked_topics", "world:anyone:cdrwa")
     reverse(west, east, "east", "west", "--execute")
     assert (east.describe("west")["state"], links_of(west)) == ("copying", [])
@@ -150,6 +151,32 @@ def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):
     assert east.records("orders") == west.records("orders")
     wait(lambda: east.describe("west")["watched_partitions"] == 2, "the source's ends are compared")
     assert not east.faults("west")
+
+
+def test_the_stranded_records_of_a_busy_source_begin_where_the_copy_ends(sites):
+    east, west = sites
+    west.wait_healthy("east", 2)
+    with subprocess.Popen(["yes"], stdout=subprocess.PIPE) as lines, \
+            subprocess.Popen(["kcat", "-P", "-b", east.bootstrap(), "-t", "orders", "-p", "0", "-X", "batch.num.messages=1",
+                              "-X", "max.in.flight=1", "-X", "acks=1"], stdin=lines.stdout) as producer:
+        try:
+            wait(lambda: len(west.synod("consume", "orders", "--count", 20).splitlines()) >= 20, "the link is busy")
+            assert "cannot confirm" not in west.synod("link", "failover", "east", "--execute")
+            end = len(west.records("orders"))
+            wait(lambda: f"the source has offsets {end} to" in west.synod("link", "describe", "east"), "the rest is stranded")
+        finally:
+            producer.kill()
+            lines.kill()
+
+
+def test_a_failover_warns_of_partitions_whose_lag_nobody_knows(tmp_path):
+    with SynodSite(tmp_path / "east", 21000, 1, QUICK) as east, SynodSite(tmp_path / "west", 22500, 2, QUICK) as west:
+        east.create("orders", 2)
+        west.synod("link", "create", "east", "--topics", "orders", *west.source_file("east", east.bootstrap()))
+        west.wait_healthy("east", 2)
+        assert "reported the lag" not in west.synod("link", "failover", "east")
+        west.kill_broker(2, "TERM")
+        wait(lambda: "no broker has reported the lag of 1 partition" in west.synod("link", "failover", "east"), "it warns")
 
 
 if __name__ == "__main__":

@@ -128,16 +128,6 @@ NamesByFate FatesOfGroups(const StoredLink& link, const ReadingGroups& groups) {
   return fates;
 }
 
-// Those of `names` that the user may not describe.
-absl::StatusOr<std::vector<std::string>> DeniedTopics(BrokerConnections& source, std::vector<std::string> names) {
-  if (names.empty()) return names;
-  SYNOD_ASSIGN_OR_RETURN(auto found, source.AskAny([&](auto& to) { return kafka::GetMetadata(to, names); }));
-  std::erase_if(names, [&found](const std::string& name) {
-    return found.topics[name].error_code != Code(broker::ErrorCode::kTopicAuthorizationFailed);
-  });
-  return names;
-}
-
 // Metadata leaves them out, but the log directories have them. With that permission, ListGroups leaves nothing out.
 absl::StatusOr<std::vector<std::string>> HiddenTopics(BrokerConnections& source) {
   const auto describe = [](int32_t, kafka::KafkaConnection& to) { return kafka::DescribeLogDirs(to); };
@@ -187,10 +177,7 @@ absl::Status CheckSourceTopics(LinkCommand& command, const StoredLink& link, con
     if (!at_source.contains(name) || link.topics.at(name).IsReplacedBy(IdOfTopic(at_source.at(name))))
       gone.push_back(name);
   }
-  SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> denied, DeniedTopics(*command.source, gone));
-  if (!denied.empty())
-    return absl::PermissionDeniedError("--source-config may not describe these topics at the source: " +
-                                       SomeNames(denied) + "; give its user the link's rights");
+  SYNOD_RETURN_IF_ERROR(command.CheckTopicsAreVisible(topics));
   if (!gone.empty())
     return absl::FailedPreconditionError("these topics were deleted at the source, and perhaps created again: " +
                                          SomeNames(gone) + "; use `synod link failover` for them");

@@ -83,6 +83,11 @@ absl::Status UnfenceLink(LinkCommand& command) {
   std::vector<std::string> topics, present, deleted;
   for (const auto& [name, topic] : link.topics) {
     if (!topic.fenced || (!o.topics.empty() && std::ranges::count(o.topics, name) == 0)) continue;
+    if (topic.promoted && link.link.ended && link.link.paused)
+      return absl::FailedPreconditionError(
+          "link " + link.name +
+          " is paused, as after an interrupted `synod link reverse`, so the source may follow this "
+          "cluster already; run that again, or else `synod link resume` first");
     if (topic.promoted && !o.force)
       return absl::FailedPreconditionError(
           "topic " + name +
@@ -183,6 +188,22 @@ absl::StatusOr<StoredLink> LinkCommand::ReadLink() {
   return absl::FailedPreconditionError(absl::StrCat(options.source_config, " leads to cluster ",
                                                     source->metadata().cluster_id, ", but the link's source is ",
                                                     link.link.source_cluster));
+}
+
+absl::Status LinkCommand::CheckTopicsAreVisible(const std::vector<std::string>& topics) const {
+  for (BrokerConnections* const brokers : {local.get(), source.get()}) {
+    if (brokers == nullptr) continue;
+    std::vector<std::string> unlisted = topics;
+    std::erase_if(unlisted, [brokers](const std::string& name) { return brokers->metadata().topics.contains(name); });
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> denied, DeniedTopics(*brokers, unlisted));
+    if (denied.empty()) continue;
+    if (brokers == local.get())
+      return absl::PermissionDeniedError("you may not describe these topics here: " + SomeNames(denied) +
+                                         "; run the command as an administrator");
+    return absl::PermissionDeniedError("--source-config may not describe these topics at the source: " +
+                                       SomeNames(denied) + "; give its user the link's rights");
+  }
+  return absl::OkStatus();
 }
 
 void AddLink(CLI::App& app, Environment& env, Run& run) {

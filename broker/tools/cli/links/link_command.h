@@ -45,6 +45,8 @@ struct LinkCommand {
   void Say(const char* kind, const std::string& message) const { cli::Say(env, kind, message); }
   // Also checks that `source` is the link's.
   absl::StatusOr<StoredLink> ReadLink();
+  // PermissionDenied: `local` or `source` hides one of them from its user, so it would be taken for deleted.
+  absl::Status CheckTopicsAreVisible(const std::vector<std::string>& topics) const;
 };
 
 // The record that makes the existing topic `copy` follow `original`, once its partitions are confirmed. create.cc

@@ -145,6 +145,15 @@ absl::StatusOr<Offsets> AllOffsets(BrokerConnections& brokers, const std::vector
   return std::move(all.offsets);
 }
 
+absl::StatusOr<std::vector<std::string>> DeniedTopics(BrokerConnections& brokers, std::vector<std::string> names) {
+  if (names.empty()) return names;
+  SYNOD_ASSIGN_OR_RETURN(auto found, brokers.AskAny([&](auto& to) { return kafka::GetMetadata(to, names); }));
+  std::erase_if(names, [&found](const std::string& name) {
+    return found.topics[name].error_code != Code(broker::ErrorCode::kTopicAuthorizationFailed);
+  });
+  return names;
+}
+
 absl::Status CheckLeadersServe(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions) {
   for (const TopicPartition& partition : partitions) {
     if (brokers.LeaderOf(partition) < 0) return LeaderlessRefusal(partition);

@@ -20,6 +20,8 @@ std::vector<int32_t> OnlineBrokers(const BrokerConnections& brokers);
 // Sorted, if `topics` are. A missing topic has none.
 std::vector<TopicPartition> PartitionsOfTopics(const BrokerConnections& brokers,
                                                const std::vector<std::string>& topics);
+// Those of `names` that the user may not describe. The list of all topics omits them, just as it omits deleted ones.
+absl::StatusOr<std::vector<std::string>> DeniedTopics(BrokerConnections& brokers, std::vector<std::string> names);
 // Unavailable unless there is one for each partition.
 absl::StatusOr<Offsets> AllOffsets(BrokerConnections& brokers, const std::vector<TopicPartition>& partitions,
                                    int64_t time, kafka::Isolation isolation = kafka::Isolation::kReadUncommitted);

@@ -118,11 +118,14 @@ class Reversal {
   }
 
   absl::Status CheckTopics(const StoredLink& old, const StoredLink& begun) {
+    std::vector<std::string> names;
     for (const auto& [name, topic] : old.topics) {
+      names.push_back(name);
       if (topic.excluded)
         return absl::FailedPreconditionError("topic " + name + " is excluded, and its copy here is incomplete; " +
                                              "delete the copy, or stop excluding it with `synod link alter`");
     }
+    SYNOD_RETURN_IF_ERROR(command_.CheckTopicsAreVisible(names));
     const StoredLink link = NewLink(old, begun);
     SYNOD_RETURN_IF_ERROR(AtSource(CheckOtherLinks(there_, link)));
     SYNOD_ASSIGN_OR_RETURN(const Offsets ends, EndsAtSource(old, link));

@@ -172,6 +172,9 @@ absl::Status RewindLink(LinkCommand& command) {
   if (link.link.paused && command.options.execute)
     return absl::FailedPreconditionError("link " + link.name + " is paused; run `synod link resume` first");
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> selected, link.Select(command.options.topics));
+  std::vector<std::string> included = selected;
+  std::erase_if(included, [&link](const std::string& name) { return link.topics.at(name).excluded; });
+  SYNOD_RETURN_IF_ERROR(command.CheckTopicsAreVisible(included));
   SYNOD_ASSIGN_OR_RETURN(const bool can_copy_again, command.store.HasFeature(cluster::kLinkChangesFeature));
   const std::vector<std::string> topics = TopicsToRewind(command, link, selected);
   SYNOD_ASSIGN_OR_RETURN(RewindSurvey survey,
@@ -200,9 +203,9 @@ absl::Status RewindLink(LinkCommand& command) {
     if (!groups.empty()) SYNOD_RETURN_IF_ERROR(CommitRestoredGroups(*command.local, groups));
     if (!survey.empty()) SYNOD_RETURN_IF_ERROR(RewindPartitions(command, survey));
     if (changes)
-      command.Say(
-          "done",
-          "The leaders have moved these records to quarantine (`synod topic quarantine`), and follow the source.");
+      command.Say("done",
+                  "The leaders have moved these records to quarantine (`synod topic quarantine`), and begin to copy. "
+                  "The topics are incomplete until `synod link describe` shows no lag.");
   } else if (!survey.empty() || !groups.empty()) {
     command.Say("plan", "Nothing was changed; add --execute to follow the source.");
   }
