@@ -6,12 +6,14 @@ import os
 import random
 import signal
 import struct
+import subprocess
 import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from tests import BIN
 from tests.harness.coordinator_clients import await_audit
 from tests.harness.hosts import DEADLINE_SECONDS, eventually
 from tests.harness.kafka_requests import acquired, produce_request, share_request
@@ -341,6 +343,22 @@ def test_the_scrubber_repairs_what_nobody_reads(site):
     replacement.replace(segments(follower)[0])
     wait(lambda: b"".join(map(Path.read_bytes, segments(follower))) == expected and metric(follower, "repairs_total") > 0, "it is repaired")
     assert len(state(site)["isr"]) == 3
+
+
+def test_a_replica_that_is_added_during_a_verification_is_not_counted(site):
+    start_cluster(site, settings={"synod.scrub.max.bytes.per.second": 100_000})
+    site.synod("produce", TOPIC, stdin=("x" * 400_000 + "\n") * 30)
+    with subprocess.Popen([BIN / "synod", "--servers", site.connect_string(), "broker", "verify", "1"],
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as verify:
+        try:
+            assert "MB are still to be read" in verify.stderr.readline()
+            site.synod("topic", "create", "added", "--partitions", 2, "--replication-factor", 3)
+            site.synod("topic", "delete", TOPIC)
+            printed = verify.stdout.read()
+        finally:
+            verify.kill()
+    assert "verified 0 replicas" in printed
+    assert "added meanwhile, and not verified: 2" in printed
 
 
 def test_a_compacted_replica_is_repaired_without_a_deleted_key(site):
