@@ -35,7 +35,7 @@ void RecordCopier::Tick() {
   const bool troubled = !paused && std::ranges::any_of(partitions_, [now](const auto& entry) {
     return entry.second->WantsMetadata(now);
   });
-  if (!storing_ && (troubled || scans)) StoreStates();
+  if (!storing_ && (troubled || scans || ends_due_)) StoreStates();
   if (!paused && !reading_ && !partitions_.empty() && (troubled || now >= metadata_due_)) ReadMetadata();
   context_.executor->PostAfter(kCopierTick, scope_.Bind([this] { Tick(); }));
 }
@@ -48,7 +48,9 @@ void RecordCopier::FindPartitions() {
   if (std::erase_if(partitions_,
                     [&](const auto& entry) { return excluded(entry.first) || entry.second->replica() == nullptr; }) > 0)
     AssignFetchers();
+  ends_due_ = false;
   replicas_.ForEach([&](const replication::Partition* partition) {
+    ends_due_ = ends_due_ || FailedOver(*partition) != nullptr;
     if (!partition->linked() || partitions_.contains(partition->name())) return;
     const cluster::LinkedTopic* const topic = context_.image->links().Following(partition->topic_id());
     if (topic == nullptr || topic->link != context_.name || partition->epoch() < topic->epoch_floor) return;
@@ -116,6 +118,7 @@ void RecordCopier::StoreStates() {
     if (wanted != stored)
       changed.try_emplace(partition->topic_id(), *topic).first->second.partitions[name.partition] = wanted;
   }
+  if (ends_due_) AddCopiedEnds(&changed);
   std::vector<cluster::Write> writes;
   size_t bytes = 0;
   for (const auto& [id, topic] : changed) {
@@ -127,6 +130,28 @@ void RecordCopier::StoreStates() {
   if (writes.empty()) return;
   storing_ = true;
   context_.store->Commit(std::move(writes), scope_.Bind([this](const cluster::WriteOutcome&) { storing_ = false; }));
+}
+
+const cluster::LinkedTopic* RecordCopier::FailedOver(const replication::Partition& partition) const {
+  if (partition.leadership() == nullptr || partition.linked()) return nullptr;
+  const cluster::LinkedTopic* const topic = cluster::Find(context_.image->links().topics(), partition.topic_id());
+  if (topic == nullptr || topic->link != context_.name || !topic->promoted) return nullptr;
+  const LeaderEpoch epoch = topic->partition(partition.name().partition).failover_epoch;
+  return epoch != kNoEpoch && epoch <= partition.epoch() ? topic : nullptr;
+}
+
+void RecordCopier::AddCopiedEnds(std::map<TopicId, cluster::LinkedTopic>* changed) const {
+  replicas_.ForEach([&](const replication::Partition* partition) {
+    const cluster::LinkedTopic* const topic = FailedOver(*partition);
+    if (topic == nullptr) return;
+    cluster::LinkedPartition state = topic->partition(partition->name().partition);
+    const int64_t end = partition->log()->EndOfEpoch(LeaderEpoch(state.failover_epoch.value() - 1)).end_offset;
+    if (end > partition->high_watermark()) return;  // the next leader may have less
+    // A log without copied records may have deleted its own too, and too high an offset would hide stranded records.
+    if (end == 0 || end > partition->log()->start_offset()) state.promoted_at = std::max(state.promoted_at, end);
+    state.failover_epoch = kNoEpoch;
+    changed->try_emplace(partition->topic_id(), *topic).first->second.partitions[partition->name().partition] = state;
+  });
 }
 
 void RecordCopier::AddTo(cluster::LinkReport* report) {

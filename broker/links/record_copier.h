@@ -10,7 +10,7 @@
 namespace synod::broker::links {
 
 // Loop thread only. It keeps a CopiedPartition for each of them, gives it to the fetcher of its leader at the source,
-// and stores what the next local leader must know.
+// and stores what the next local leader must know. After a failover it stores where the copied records end.
 // Invariants: every partition with a source broker is with that broker's fetcher. No fetcher is empty, or has a
 // partition that the copier has dropped.
 class RecordCopier {
@@ -27,6 +27,9 @@ class RecordCopier {
   void ReadMetadata();
   void AssignFetchers();
   void StoreStates();
+  // The partition's topic, if this broker leads it, and has yet to store where its copied records end.
+  const cluster::LinkedTopic* FailedOver(const replication::Partition& partition) const;
+  void AddCopiedEnds(std::map<TopicId, cluster::LinkedTopic>* changed) const;
 
   const LinkContext& context_;
   const replication::Replicas& replicas_;
@@ -35,6 +38,7 @@ class RecordCopier {
   std::map<BrokerId, SourceFetcher> fetchers_;
   bool changed_ = true;
   bool reading_ = false, storing_ = false;
+  bool ends_due_ = false;  // a partition has FailedOver
   absl::Duration metadata_due_ = -absl::InfiniteDuration();
   uint64_t ticks_ = 0;
   TaskScope scope_;

@@ -161,7 +161,7 @@ def test_the_stranded_records_of_a_busy_source_begin_where_the_copy_ends(sites):
                               "-X", "max.in.flight=1", "-X", "acks=1"], stdin=lines.stdout) as producer:
         try:
             wait(lambda: len(west.synod("consume", "orders", "--count", 20).splitlines()) >= 20, "the link is busy")
-            assert "cannot confirm" not in west.synod("link", "failover", "east", "--execute")
+            west.synod("link", "failover", "east", "--execute")
             end = len(west.records("orders"))
             wait(lambda: f"the source has offsets {end} to" in west.synod("link", "describe", "east"), "the rest is stranded")
         finally:
@@ -169,14 +169,23 @@ def test_the_stranded_records_of_a_busy_source_begin_where_the_copy_ends(sites):
             lines.kill()
 
 
-def test_a_failover_warns_of_partitions_whose_lag_nobody_knows(tmp_path):
+def test_a_failover_without_a_leader_warns_and_the_leader_later_stores_where_the_copy_ends(tmp_path):
     with SynodSite(tmp_path / "east", 21000, 1, QUICK) as east, SynodSite(tmp_path / "west", 22500, 2, QUICK) as west:
         east.create("orders", 2)
+        for partition in "01":
+            east.produce("orders", range(3), "-p", partition)
         west.synod("link", "create", "east", "--topics", "orders", *west.source_file("east", east.bootstrap()))
         west.wait_healthy("east", 2)
         assert "reported the lag" not in west.synod("link", "failover", "east")
         west.kill_broker(2, "TERM")
         wait(lambda: "no broker has reported the lag of 1 partition" in west.synod("link", "failover", "east"), "it warns")
+        west.synod("link", "failover", "east", "--execute")
+        west.start_broker(2)
+        west.wait_broker(2)
+        for partition in "01":
+            west.produce("orders", ["only at west"], "-p", partition)
+            east.produce("orders", ["only at east"], "-p", partition)
+        wait(lambda: west.synod("link", "describe", "east").count("the source has offsets 3 to 3") == 2, "one record of each is stranded")
 
 
 if __name__ == "__main__":

@@ -42,6 +42,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
   if (partition.current_ms > 0) json["current_ms"] = partition.current_ms;
   if (partition.promoted_at >= 0) json["promoted_at"] = partition.promoted_at;
   if (partition.restart_epoch != kNoEpoch) json["restart_epoch"] = partition.restart_epoch.value();
+  if (partition.failover_epoch != kNoEpoch) json["failover_epoch"] = partition.failover_epoch.value();
   if (partition.rewind_offset >= 0) {
     json["rewind_offset"] = partition.rewind_offset;
     json["rewind_epoch"] = partition.rewind_epoch.value();
@@ -51,7 +52,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
 
 absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   if (!json.is_object()) return Wrong("a partition is not an object");
-  int32_t index = 0, epoch = -1, restart_epoch = -1;
+  int32_t index = 0, epoch = -1, restart_epoch = -1, failover_epoch = -1;
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "partition", &index));
   LinkedPartition& partition = topic->partitions[index];
   const auto optional = [&json](const char* name, auto* out) {
@@ -62,6 +63,8 @@ absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   SYNOD_RETURN_IF_ERROR(optional("rewind_offset", &partition.rewind_offset));
   SYNOD_RETURN_IF_ERROR(optional("rewind_epoch", &epoch));
   SYNOD_RETURN_IF_ERROR(optional("restart_epoch", &restart_epoch));
+  SYNOD_RETURN_IF_ERROR(optional("failover_epoch", &failover_epoch));
+  partition.failover_epoch = LeaderEpoch(failover_epoch);
   partition.rewind_epoch = LeaderEpoch(epoch);
   partition.restart_epoch = LeaderEpoch(restart_epoch);
   // Otherwise every election would empty the log again.

@@ -44,6 +44,9 @@ struct LinkedPartition {
   int64_t promoted_at = -1;  // an offset
   // The operator's permit to set aside a log that was begun before this leader epoch, and to copy it again (C3).
   LeaderEpoch restart_epoch = kNoEpoch;
+  // Set by a failover, and removed by the leader when it has corrected `promoted_at`. The partition's own records have
+  // this leader epoch or a later one.
+  LeaderEpoch failover_epoch = kNoEpoch;
   bool operator==(const LinkedPartition&) const = default;
 };
 
@@ -71,6 +74,11 @@ struct LinkedTopic {
   }
   LinkedPartition partition(int32_t index) const {
     return partitions.contains(index) ? partitions.at(index) : LinkedPartition();
+  }
+  // A failover cannot know where copying stops, so it leaves that to the partition's leader (C7). Below the floor, the
+  // log may have older records of `leader_epoch`.
+  void AskForCopiedEnd(int32_t index, LeaderEpoch leader_epoch) {
+    if (leader_epoch >= epoch_floor) partitions[index].failover_epoch = leader_epoch;
   }
   // Whether a topic of the source with this id is another than the one that was copied.
   bool IsReplacedBy(const TopicId& id) const { return !source_id.empty() && !id.empty() && id != source_id; }

@@ -16,14 +16,11 @@
 #include "coordinator/base/status_macros.h"
 #include "coordinator/cli/format.h"
 #include "coordinator/cli/progress.h"
-#include "coordinator/cli/waiting.h"
 
 namespace synod::cli {
 namespace {
 
 namespace cluster = broker::cluster;
-
-constexpr absl::Duration kStopWait = absl::Seconds(3);
 
 // With the two znodes of the offset here, and the partition's first offset. Empty: it skips nothing.
 std::string WhyGroupSkips(const cluster::SeenOffset& seen, const client::ReadResult& offset,
@@ -117,44 +114,6 @@ void WarnOfUnreportedLag(LinkCommand& command, const StoredLink& link) {
                              ", which may lack any number of records"));
 }
 
-// A leader goes on copying until it learns of the promotion, so `ends` can be too low. It then begins its own epoch,
-// which is above those of all copied batches.
-absl::Status StoreWhereCopyingStopped(LinkCommand& command, const Offsets& ends) {
-  LeaderEpochs own, copied;
-  for (const auto& [name, end] : ends) {
-    const kafka::Partition* const partition = command.local->metadata().Find(name);
-    if (partition == nullptr) continue;
-    own[name] = broker::LeaderEpoch(partition->leader_epoch);
-    copied[name] = broker::LeaderEpoch(partition->leader_epoch - 1);
-  }
-  LogPositions stopped;
-  const auto obstacle = [&](const Interrupts&) -> absl::StatusOr<std::string> {
-    SYNOD_RETURN_IF_ERROR(command.local->Refresh());
-    LeaderEpochs newest = own;
-    for (auto& [name, epoch] : newest) epoch = broker::LeaderEpoch(INT32_MAX);
-    SYNOD_ASSIGN_OR_RETURN(const LogPositions last, EndsOfLeaderEpochs(*command.local, newest));
-    for (const auto& [name, position] : last) {
-      if (position.epoch < own.at(name)) return name.ToString() + " is still being copied";
-    }
-    SYNOD_ASSIGN_OR_RETURN(stopped, EndsOfLeaderEpochs(*command.local, copied));
-    return "";
-  };
-  const auto overdue = [](const std::string& why) { return absl::UnavailableError(why); };
-  SYNOD_RETURN_IF_ERROR(WaitUntilClear(command.env, {kStopWait, overdue}, obstacle));
-  std::erase_if(stopped, [&ends](const auto& entry) { return entry.second.offset <= ends.at(entry.first); });
-  if (stopped.empty()) return absl::OkStatus();
-  std::set<std::string> topics;
-  for (const auto& [name, position] : stopped) topics.insert(name.topic);
-  return command.store.Change(command.options.name, {topics.begin(), topics.end()},
-                              [&](StoredLink::Topic* topic, auto*) {
-                                for (auto& [index, partition] : topic->partitions) {
-                                  if (const auto found = stopped.find({topic->name, index}); found != stopped.end())
-                                    partition.promoted_at = found->second.offset;
-                                }
-                                return absl::OkStatus();
-                              });
-}
-
 }  // namespace
 
 absl::Status FailOverLink(LinkCommand& command) {
@@ -214,12 +173,7 @@ absl::Status FailOverLink(LinkCommand& command) {
                                             " records behind", uncopied.empty() ? "" : ", and " + never_copied)};
   for (const TopicPartition& partition : partitions)
     loss.Add({partition, ends.contains(partition) ? ends.at(partition) : -1});
-  SYNOD_RETURN_IF_ERROR(MakeWritable(command, topics, ends, loss));
-  if (const absl::Status status = StoreWhereCopyingStopped(command, ends); !status.ok())
-    command.Say("warning", absl::StrCat("cannot confirm where copying stopped, so stranded records may be reported "
-                                        "from too low an offset: ",
-                                        status.message()));
-  return absl::OkStatus();
+  return MakeWritable(command, topics, ends, loss);
 }
 
 }  // namespace synod::cli

@@ -92,11 +92,13 @@ absl::Status LinkStore::Change(const std::string& name, const std::vector<std::s
   }
 }
 
+// Every command changes the link's version. Those of its topics do not count, because leaders write them too.
 absl::Status LinkStore::Delete(const StoredLink& link) {
-  std::vector<client::Operation> operations;
+  const client::Operation unchanged = client::Operation::Check(cluster::LinkPath(link.name), link.link.version);
+  std::vector<client::Operation> operations = {unchanged};
   for (const auto& [name, topic] : link.topics) {
-    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {}), "the link"));
-    operations.push_back(client::Operation::Delete(cluster::LinkedTopicPath(topic.id), topic.version));
+    if (FillsTransaction(operations)) SYNOD_RETURN_IF_ERROR(Commit(std::exchange(operations, {unchanged}), "the link"));
+    operations.push_back(client::Operation::Delete(cluster::LinkedTopicPath(topic.id)));
   }
   operations.push_back(client::Operation::Delete(cluster::LinkPath(link.name), link.link.version));
   DeleteSeenGroups(link.name, &operations);

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/cluster/maps.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/topic_settings.h"
@@ -60,6 +61,10 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
     topic->partitions.clear();
     for (auto end = ends.lower_bound({topic->name, 0}); end != ends.end() && end->first.topic == topic->name; ++end)
       topic->partitions[end->first.partition].promoted_at = end->second;
+    if (const auto* const here = cluster::Find(command.local->metadata().topics, topic->name); here && loss) {
+      for (const auto& [index, partition] : here->partitions)
+        topic->AskForCopiedEnd(index, broker::LeaderEpoch(partition.leader_epoch));
+    }
     if (topic->since_ms > 0) return absl::OkStatus();
     // An attached topic may still have the fence from its time as a source.
     if (!configs.contains(topic->name)) {

@@ -13,7 +13,8 @@ namespace synod::cli {
 // FailedPrecondition: both clusters may have given out a producer id that the partitions have (C5).
 absl::Status CheckProducerIds(LinkCommand& command, const std::vector<TopicPartition>& partitions);
 
-// `topics` are sorted. `loss` is recorded with the first of them.
+// `topics` are sorted. A failover has a `loss`, which is recorded with the first of them. Its `ends` may be too low or
+// missing, so the leaders are asked to correct them.
 absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& topics, const Offsets& ends,
                           const std::optional<broker::cluster::Loss>& loss = std::nullopt);
 

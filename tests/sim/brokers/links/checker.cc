@@ -167,6 +167,13 @@ int64_t LinkChecker::CopiedEnd(const broker::TopicPartition& name) const {
   return end < 0 ? log.end_offset() : end;
 }
 
+bool LinkChecker::KnowsCopiedEnd(const broker::TopicPartition& name) const {
+  const broker::cluster::LinkedPartition stored = copy_.Linked(name.topic).value().partition(name.partition);
+  const int64_t end = CopiedEnd(name);
+  const bool deleted = end > 0 && end <= copy_.Leader(name)->log()->start_offset();
+  return stored.failover_epoch == broker::kNoEpoch && (deleted ? stored.promoted_at <= end : stored.promoted_at == end);
+}
+
 void LinkChecker::CompareLogs(const broker::TopicPartition& name, bool whole) {
   const broker::replication::Partition &original = *source_.Leader(name), &leader = *copy_.Leader(name);
   const std::string bytes =

@@ -206,11 +206,17 @@ void SecondSite::ChangeTopics(const Edit& edit) {
 void SecondSite::Promote() {
   parts_.say("second site: the topics are promoted");
   promoted_ = true;
+  asked_for_ends_.clear();
   ChangeTopics([this](cluster::LinkedTopic* topic) {
     topic->promoted = true;
     topic->partitions.clear();
     for (const auto& [name, end] : judge_.Ends()) {
       if (name.topic == topic->name) topic->partitions[name.partition].promoted_at = end;
+    }
+    for (const auto& [name, state] : judge_.states().states()) {
+      if (name.topic != topic->name) continue;
+      topic->AskForCopiedEnd(name.partition, state.leader_epoch);
+      if (topic->partition(name.partition).failover_epoch != broker::kNoEpoch) asked_for_ends_.insert(name);
     }
   });
 }
@@ -354,6 +360,8 @@ bool SecondSite::AwaitOwnWrites() {
       if (checker_.CopiedEnd(name) < parts_.source.Leader(name)->high_watermark() &&
           !Reports(cluster::kLinkStranded, name.topic))
         return name.ToString() + " lacks records that are not reported as stranded (C7)";
+      if (asked_for_ends_.contains(name) && !checker_.KnowsCopiedEnd(name))
+        return name.ToString() + " does not record where its copied records end (C7)";
     }
     return judge_.Damaged();
   };

@@ -86,6 +86,7 @@ class SecondSite {
   BrokerFaults faults_;
   std::unique_ptr<Restores> restores_;
   std::set<std::string> topics_;  // but for the passing one
+  std::set<broker::TopicPartition> asked_for_ends_;  // by the last promotion
   Administrator source_admin_;
   KafkaClient source_tool_;
   std::unique_ptr<SimProducer> expiring_producer_;
