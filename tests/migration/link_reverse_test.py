@@ -28,6 +28,10 @@ def reverse(copy, source, name, new_name, *options, code=0):
                       "--source-servers", source.hosts(), "--settle", "200ms", *options, code=code)
 
 
+def unfence(copy, code=0):
+    return copy.synod("link", "unfence", "east", "--source-config", copy.links / "east.properties", "--force", code=code)
+
+
 def links_of(site):
     return [json.loads(line)["link"] for line in site.synod("--json", "link", "list").splitlines()]
 
@@ -131,10 +135,23 @@ def test_records_that_are_copied_back_before_it_has_ended_are_not_stranded(sites
     check_roles(west, east, ["orders"], "at west")
     assert "run an interrupted `synod link reverse` again" in west.synod("link", "describe", "east")
     assert not west.faults("east")
-    assert "is paused" in west.synod("link", "unfence", "east", "--source-config", west.links / "east.properties", "--force", code=1)
+    west.synod("link", "resume", "east")
+    assert "follow a link at the source, so they would stay read-only: orders" in unfence(west, code=1)
     west.synod("acl", "set", "/synod/linked_topics", "world:anyone:cdrwa")
     reverse(west, east, "east", "west", "--execute")
     assert (east.describe("west")["state"], links_of(west)) == ("copying", [])
+
+
+def test_it_can_be_given_up_until_a_topic_is_attached(sites):
+    east, west = sites
+    east.source_file("west", west.bootstrap())
+    west.wait_healthy("east", 2)
+    east.synod("create", "-p", "/synod/linked_topics", "")
+    east.synod("acl", "set", "/synod/linked_topics", "world:anyone:drwa")  # attaching creates its children
+    assert "Run the command again" in reverse(west, east, "east", "west", "--execute", code=1)
+    assert "synod link resume east" in unfence(west)
+    assert writes_to(east, "orders", "at east again")
+    assert "retention.bytes" not in east.synod("get", "/config/topics/orders")
 
 
 def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):

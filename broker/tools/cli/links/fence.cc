@@ -1,6 +1,7 @@
 #include "broker/tools/cli/links/fence.h"
 
 #include <algorithm>
+#include <map>
 
 #include "broker/cluster/links/link_rules.h"
 #include "broker/model/topic_settings.h"
@@ -18,19 +19,21 @@ constexpr auto kFencedResource = static_cast<int8_t>(kafka::ConfigResource::kTop
 constexpr size_t kFencesPerRequest = 1000;
 constexpr char kFenceByHand[] = "stop the producers yourself, and add --fenced to `synod link promote`";
 
-// The first error code.
-absl::StatusOr<int16_t> SetReadOnly(BrokerConnections& brokers, const std::vector<std::string>& topics, bool read_only,
-                                    bool validate_only) {
+// Removes the setting if there is no `value`. Returns the error codes of the topics that refuse.
+absl::StatusOr<std::map<std::string, int16_t>> ChangeSetting(BrokerConnections& brokers,
+                                                             const std::vector<std::string>& topics, const char* key,
+                                                             const std::optional<std::string>& value,
+                                                             bool validate_only) {
   constexpr int8_t kSet = 0, kDelete = 1;
   broker::protocol::IncrementalAlterConfigsRequest request{.validate_only = validate_only};
   for (const std::string& topic : topics)
-    request.resources.push_back(
-        {kFencedResource, topic, {{broker::kReadOnlySetting, read_only ? kSet : kDelete, "true"}}});
+    request.resources.push_back({kFencedResource, topic, {{key, value.has_value() ? kSet : kDelete, value}}});
   SYNOD_ASSIGN_OR_RETURN(const auto response, brokers.AskAny([&](auto& to) { return kafka::Call(to, request); }));
+  std::map<std::string, int16_t> errors;
   for (const auto& result : response.responses) {
-    if (result.error_code != 0) return result.error_code;
+    if (result.error_code != 0) errors[result.resource_name] = result.error_code;
   }
-  return int16_t{0};
+  return errors;
 }
 
 }  // namespace
@@ -47,15 +50,15 @@ KafkaAcl FenceAclOf(std::optional<std::string> topic) {
 }
 
 absl::StatusOr<SourceFence> SourceFence::Choose(BrokerConnections* source, std::vector<std::string> topics) {
-  SYNOD_ASSIGN_OR_RETURN(const int16_t error, SetReadOnly(*source, {topics.front()}, true, /*validate_only=*/true));
-  if (error != 0) {
+  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source, {topics.front()}, broker::kReadOnlySetting, "true", /*validate_only=*/true));
+  if (!errors.empty()) {
     const absl::Status listed = ListKafkaAcls(*source, {.type = broker::access::ResourceType::kCluster}).status();
     if (!listed.ok())
       return absl::FailedPreconditionError(
           absl::StrCat("cannot fence the source: a Synod source needs AlterConfigs on the topics, and Kafka an ACL (",
                        listed.message(), "). Grant the rights, or else ", kFenceByHand));
   }
-  return SourceFence(source, std::move(topics), error == 0);
+  return SourceFence(source, std::move(topics), errors.empty());
 }
 
 // With allow.everyone.if.no.acl.found, a topic's first ACL denies all that it does not allow.
@@ -112,10 +115,24 @@ absl::StatusOr<std::vector<std::string>> SourceFence::Unfenced() const {
   return std::vector(unfenced.begin(), unfenced.end());
 }
 
+// Only the source's ensemble lists its links. But its brokers refuse to change a setting that a link copies, so this
+// has them validate such a change, to a value that no topic has already.
+absl::StatusOr<std::vector<std::string>> SourceFence::Following() const {
+  std::vector<std::string> following;
+  if (!by_setting_) return following;
+  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source_, topics_, "retention.bytes", absl::StrCat(INT64_MAX - 1), /*validate_only=*/true));
+  for (const auto& [topic, error] : errors) {
+    if (error == Code(broker::ErrorCode::kPolicyViolation)) following.push_back(topic);
+  }
+  return following;
+}
+
 absl::Status SourceFence::Set(bool fenced) const {
   if (by_setting_) {
-    SYNOD_ASSIGN_OR_RETURN(const int16_t error, SetReadOnly(*source_, topics_, fenced, /*validate_only=*/false));
-    return error == 0 ? absl::OkStatus() : kafka::Refusal("cannot change synod.read.only at the source", error);
+    const auto value = fenced ? std::optional<std::string>("true") : std::nullopt;
+    SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source_, topics_, broker::kReadOnlySetting, value, /*validate_only=*/false));
+    if (errors.empty()) return absl::OkStatus();
+    return kafka::Refusal("cannot change synod.read.only at the source", errors.begin()->second);
   }
   if (!fenced) {
     const SourceFence other(source_, topics_, /*by_setting=*/true);

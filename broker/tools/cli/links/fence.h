@@ -28,6 +28,8 @@ class SourceFence {
   absl::Status CheckReaders() const;
   // The topics that lack the fence on some broker.
   absl::StatusOr<std::vector<std::string>> Unfenced() const;
+  // The topics that follow a link at the source, and so refuse writes even without the fence.
+  absl::StatusOr<std::vector<std::string>> Following() const;
   absl::Status Set(bool fenced) const;
 
  private:

@@ -83,11 +83,6 @@ absl::Status UnfenceLink(LinkCommand& command) {
   std::vector<std::string> topics, present, deleted;
   for (const auto& [name, topic] : link.topics) {
     if (!topic.fenced || (!o.topics.empty() && std::ranges::count(o.topics, name) == 0)) continue;
-    if (topic.promoted && link.link.ended && link.link.paused)
-      return absl::FailedPreconditionError(
-          "link " + link.name +
-          " is paused, as after an interrupted `synod link reverse`, so the source may follow this "
-          "cluster already; run that again, or else `synod link resume` first");
     if (topic.promoted && !o.force)
       return absl::FailedPreconditionError(
           "topic " + name +
@@ -104,6 +99,11 @@ absl::Status UnfenceLink(LinkCommand& command) {
   }
   if (!present.empty()) {
     SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), present));
+    SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> following, fence.Following());
+    if (!following.empty())
+      return absl::FailedPreconditionError(
+          "these topics follow a link at the source, so they would stay read-only: " + SomeNames(following) +
+          "; run an interrupted `synod link reverse` again, or run `synod link list` there");
     SYNOD_RETURN_IF_ERROR(fence.Set(false));
   }
   if (!deleted.empty()) SYNOD_RETURN_IF_ERROR(UnfenceDeletedTopics(*command.source, deleted));
@@ -115,6 +115,8 @@ absl::Status UnfenceLink(LinkCommand& command) {
     command.Say("done", "The source no longer lists the topics that were fenced as " + SomeNames(deleted) +
                             ", and has no fence ACL for them.");
   if (!present.empty()) command.Say("done", "Writable at the source again: " + SomeNames(present) + ".");
+  if (link.link.paused)
+    command.Say("warning", absl::StrCat("link ", link.name, " is paused, so it does not notice writes at the source; run `synod link resume ", link.name, "`"));
   return absl::OkStatus();
 }
 
