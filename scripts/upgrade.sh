@@ -40,7 +40,10 @@ if [[ -z $old ]]; then
     git -C "$root" archive "$release" | tar -x -C "$checkout.partial"
     mv "$checkout.partial" "$checkout"
   fi
-  "$checkout/scripts/build.sh" release "${programs[@]}"
+  # Releases before 0.6 need Debian's own compiler. Later ones find theirs with toolchain.sh.
+  old_path=$PATH
+  [[ -f $checkout/scripts/toolchain.sh ]] || old_path=/usr/bin:$PATH
+  PATH=$old_path "$checkout/scripts/build.sh" release "${programs[@]}"
   old=$checkout/build/release/bin
 fi
 if [[ -z $new ]]; then

@@ -1,6 +1,7 @@
 """The suites of scripts/vm.sh, whose help describes them."""
 import argparse
 import logging
+import os
 import shlex
 import shutil
 import signal
@@ -39,7 +40,9 @@ def build_previous_package():
         subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, checkout], check=True)
     subprocess.run(["git", "-C", checkout, "checkout", "--quiet", commit], check=True)
     subprocess.run([checkout / "scripts/packages.sh", "build", "packaging"], stdout=sys.stderr, check=True)
-    subprocess.run([checkout / "scripts/build.sh", "release", "installable"], stdout=sys.stderr, check=True)
+    # Releases before 0.6 need Debian's own compiler. Later ones find theirs with toolchain.sh.
+    path = os.environ["PATH"] if (checkout / "scripts/toolchain.sh").exists() else f"/usr/bin:{os.environ['PATH']}"
+    subprocess.run([checkout / "scripts/build.sh", "release", "installable"], stdout=sys.stderr, check=True, env={**os.environ, "PATH": path})
     return build_package(checkout, "--built", checkout / "build/release")
 
 
