@@ -1,4 +1,5 @@
 """Two Synod sites exchange their roles: by `synod link reverse`, and by a failover and a rewind."""
+import itertools
 import json
 import subprocess
 import sys
@@ -152,6 +153,26 @@ def test_it_can_be_given_up_until_a_topic_is_attached(sites):
     assert "synod link resume east" in unfence(west)
     assert writes_to(east, "orders", "at east again")
     assert "retention.bytes" not in east.synod("get", "/config/topics/orders")
+
+
+def test_a_topic_that_either_site_hides_is_not_left_out_silently(tmp_path):
+    secured = {**QUICK, "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer", "allow.everyone.if.no.acl.found": "true"}
+    with SynodSite(tmp_path / "east", 21000, 1, secured) as east, SynodSite(tmp_path / "west", 22500, 1, secured) as west:
+        def hide(site, topic):
+            site.synod("topic", "acl", "add", "--topic", topic, "--deny-principal", "User:*", "--operation", "Describe")
+
+        for site, topic in itertools.product((east, west), ("near", "far")):
+            site.create(topic)
+        east.create("orders")
+        source = west.source_file("east", east.bootstrap())
+        hide(west, "near")
+        hide(east, "far")
+        assert "these topics here: near" in west.synod("link", "create", "east", "--topics", "near", "--attach", *source, code=1)
+        assert "at the source: far" in west.synod("link", "create", "east", "--topics", "far", "--attach", *source, code=1)
+        west.synod("link", "create", "east", "--topics", "orders", *source)
+        west.wait_healthy("east", 1)
+        hide(west, "orders")
+        assert "these topics here: orders" in reverse(west, east, "east", "west", "--execute", code=1)
 
 
 def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):

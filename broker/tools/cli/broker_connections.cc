@@ -44,9 +44,21 @@ absl::Status BrokerStatus(int16_t error_code, std::string_view what) {
   return KafkaStatus(static_cast<rd_kafka_resp_err_t>(error_code), what);
 }
 
+absl::Duration TimeoutWithin(absl::Duration wait, absl::Duration timeout) {
+  return std::min(timeout, std::max(wait, absl::Seconds(2)));
+}
+
 BrokerConnections::BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security,
                                      absl::Duration timeout)
     : servers_(std::move(servers)), security_(std::move(security)), timeout_(std::min(timeout, absl::Hours(1))) {}
+
+void BrokerConnections::SetTimeout(absl::Duration timeout) {
+  timeout_ = timeout;
+  if (any_ != nullptr) any_->set_timeout(timeout);
+  for (const auto& [id, connection] : connections_) {
+    if (connection != nullptr) connection->set_timeout(timeout);
+  }
+}
 
 absl::Status BrokerConnections::Refresh(kafka::TopicNames topics) {
   SYNOD_ASSIGN_OR_RETURN(metadata_, AskAny([&](auto& to) { return kafka::GetMetadata(to, topics); }));

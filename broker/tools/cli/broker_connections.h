@@ -10,6 +10,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -30,6 +31,9 @@ std::string ToString(const TopicPartition& partition);  // orders/2
 // KafkaStatus for the error code of a response.
 absl::Status BrokerStatus(int16_t error_code, std::string_view what);
 
+// The timeout for a request of a command that gives up after `wait`. Even the shortest wait allows for one answer.
+absl::Duration TimeoutWithin(absl::Duration wait, absl::Duration timeout);
+
 // Blocks; one thread. It knows the brokers of the last Refresh, and the leaders of the topics that it named.
 class BrokerConnections {
  public:
@@ -42,6 +46,13 @@ class BrokerConnections {
   const std::shared_ptr<const KafkaSecurity>& security() const { return security_; }
   int32_t timeout_ms() const { return static_cast<int32_t>(absl::ToInt64Milliseconds(timeout_)); }
   const kafka::Metadata& metadata() const { return metadata_; }
+
+  // While the result exists, a broker that does not answer holds up a request no longer than `wait`.
+  [[nodiscard]] auto LimitTimeout(absl::Duration wait) {
+    const absl::Duration before = timeout_;
+    SetTimeout(TimeoutWithin(wait, timeout_));
+    return absl::Cleanup([this, before] { SetTimeout(before); });
+  }
 
   // Reads the metadata again, and forgets which brokers have failed.
   absl::Status Refresh(kafka::TopicNames topics = std::nullopt);
@@ -106,6 +117,7 @@ class BrokerConnections {
   }
 
  private:
+  void SetTimeout(absl::Duration timeout);
   absl::Status Bootstrap();
   absl::StatusOr<int32_t> AwaitResponding(const Choice& choose);
   absl::StatusOr<kafka::KafkaConnection*> Connect(int32_t broker);
@@ -115,7 +127,7 @@ class BrokerConnections {
 
   const std::string servers_;
   const std::shared_ptr<const KafkaSecurity> security_;
-  const absl::Duration timeout_;
+  absl::Duration timeout_;
   kafka::TopicNames topics_;  // of metadata_
   kafka::Metadata metadata_;
   std::unique_ptr<kafka::KafkaConnection> any_;  // to one of servers_

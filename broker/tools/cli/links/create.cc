@@ -31,6 +31,17 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   return CheckOtherLinks(command.store, wanted);
 }
 
+// A topic that one side hides would not be attached, and would go on taking writes here.
+absl::Status CheckAttachedAreVisible(const LinkCommand& command, const cluster::LinkSelection& selection) {
+  std::set<std::string> selected;
+  for (const BrokerConnections* const side : {command.local.get(), command.source.get()}) {
+    for (const auto& [name, topic] : side->metadata().topics) {
+      if (selection.HasTopic(name)) selected.insert(name);
+    }
+  }
+  return command.CheckTopicsAreVisible({selected.begin(), selected.end()});
+}
+
 // Kafka's protocol does not tell whose offsets are pending, but the names of their znodes do.
 absl::StatusOr<std::set<int64_t>> ProducersWithOffsetsIn(LinkStore& store, const std::vector<std::string>& topics) {
   SYNOD_ASSIGN_OR_RETURN(const auto groups, store.Children(cluster::kGroupsPath));
@@ -120,6 +131,9 @@ absl::Status CreateLink(LinkCommand& command) {
   }
   SYNOD_RETURN_IF_ERROR(CheckLinkFits(command, link));
   SYNOD_ASSIGN_OR_RETURN(LinkFindings found, CheckNewLink(command, topics));
+  if (const absl::Status visible = o.attach ? CheckAttachedAreVisible(command, selection) : absl::OkStatus();
+      !visible.ok())
+    found.errors.emplace_back(visible.message());
   if (!existing.empty() && o.attach)
     found.notes.push_back("these topics become read-only here: " + SomeNames(existing));
   if (!existing.empty() && !o.attach)

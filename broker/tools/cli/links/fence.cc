@@ -50,7 +50,8 @@ KafkaAcl FenceAclOf(std::optional<std::string> topic) {
 }
 
 absl::StatusOr<SourceFence> SourceFence::Choose(BrokerConnections* source, std::vector<std::string> topics) {
-  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source, {topics.front()}, broker::kReadOnlySetting, "true", /*validate_only=*/true));
+  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source, {topics.front()}, broker::kReadOnlySetting, "true",
+                                                          /*validate_only=*/true));
   if (!errors.empty()) {
     const absl::Status listed = ListKafkaAcls(*source, {.type = broker::access::ResourceType::kCluster}).status();
     if (!listed.ok())
@@ -120,7 +121,8 @@ absl::StatusOr<std::vector<std::string>> SourceFence::Unfenced() const {
 absl::StatusOr<std::vector<std::string>> SourceFence::Following() const {
   std::vector<std::string> following;
   if (!by_setting_) return following;
-  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source_, topics_, "retention.bytes", absl::StrCat(INT64_MAX - 1), /*validate_only=*/true));
+  SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source_, topics_, "retention.bytes",
+                                                          absl::StrCat(INT64_MAX - 1), /*validate_only=*/true));
   for (const auto& [topic, error] : errors) {
     if (error == Code(broker::ErrorCode::kPolicyViolation)) following.push_back(topic);
   }
@@ -130,7 +132,8 @@ absl::StatusOr<std::vector<std::string>> SourceFence::Following() const {
 absl::Status SourceFence::Set(bool fenced) const {
   if (by_setting_) {
     const auto value = fenced ? std::optional<std::string>("true") : std::nullopt;
-    SYNOD_ASSIGN_OR_RETURN(const auto errors, ChangeSetting(*source_, topics_, broker::kReadOnlySetting, value, /*validate_only=*/false));
+    SYNOD_ASSIGN_OR_RETURN(const auto errors,
+                           ChangeSetting(*source_, topics_, broker::kReadOnlySetting, value, /*validate_only=*/false));
     if (errors.empty()) return absl::OkStatus();
     return kafka::Refusal("cannot change synod.read.only at the source", errors.begin()->second);
   }

@@ -116,7 +116,10 @@ absl::Status UnfenceLink(LinkCommand& command) {
                             ", and has no fence ACL for them.");
   if (!present.empty()) command.Say("done", "Writable at the source again: " + SomeNames(present) + ".");
   if (link.link.paused)
-    command.Say("warning", absl::StrCat("link ", link.name, " is paused, so it does not notice writes at the source; run `synod link resume ", link.name, "`"));
+    command.Say("warning",
+                absl::StrCat("link ", link.name,
+                             " is paused, so it does not notice writes at the source; run `synod link resume ",
+                             link.name, "`"));
   return absl::OkStatus();
 }
 

@@ -14,9 +14,19 @@ namespace {
 
 absl::Status PartitionRefusal(const TopicPartition& partition, int16_t error_code) {
   if (error_code == 0) return absl::OkStatus();
-  const absl::Status refusal = kafka::Refusal(partition.ToString(), error_code);
-  const bool denied = error_code == Code(broker::ErrorCode::kTopicAuthorizationFailed);
-  return {denied ? absl::StatusCode::kPermissionDenied : absl::StatusCode::kUnavailable, refusal.message()};
+  const std::string refusal(kafka::Refusal(partition.ToString(), error_code).message());
+  switch (static_cast<broker::ErrorCode>(error_code)) {
+    case broker::ErrorCode::kTopicAuthorizationFailed:
+      return absl::PermissionDeniedError(refusal +
+                                         " (the command needs Read and Describe on the topic at both clusters)");
+    case broker::ErrorCode::kLeaderNotAvailable:
+      return absl::UnavailableError(refusal + " (it has no leader; start its brokers)");
+    case broker::ErrorCode::kUnknownLeaderEpoch:
+    case broker::ErrorCode::kNotLeaderOrFollower:
+      return absl::UnavailableError(refusal + " (its leader has not taken over yet)");
+    default:
+      return absl::UnavailableError(refusal);
+  }
 }
 
 absl::Status LeaderlessRefusal(const TopicPartition& partition) {

@@ -9,11 +9,13 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "broker/tools/cli/broker_access.h"
+#include "broker/tools/cli/broker_connections.h"
 #include "broker/tools/cli/ensemble_access.h"
 #include "broker/tools/cli/stored_cluster.h"
 #include "broker/tools/client/connection.h"
 #include "coordinator/base/absl_view.h"
 #include "coordinator/base/status_macros.h"
+#include "coordinator/cli/operation_text.h"
 #include "coordinator/cli/waiting.h"
 #include "coordinator/client/tls_relay.h"
 
@@ -64,7 +66,8 @@ int WaitForBroker(Environment& env, const BrokerWaitArguments& arguments) {
           absl::StrCat("broker ", arguments.id, " has no ", security->protocol,
                        " listener for these settings; use --command-config with a file that sets security.protocol"));
     }
-    const absl::Status answered = kafka::KafkaConnection::Probe(*address, *security, env.settings.timeout);
+    const absl::Duration timeout = TimeoutWithin(ParseTime(arguments.wait).value(), env.settings.timeout);
+    const absl::Status answered = kafka::KafkaConnection::Probe(*address, *security, timeout);
     if (absl::EndsWith(answered.message(), kafka::kCredentialsRefused) ||
         absl::StartsWith(answered.message(), Sv(client::kTlsMismatch)))
       return absl::FailedPreconditionError(

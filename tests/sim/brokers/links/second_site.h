@@ -85,7 +85,7 @@ class SecondSite {
   FaultPlan plan_;
   BrokerFaults faults_;
   std::unique_ptr<Restores> restores_;
-  std::set<std::string> topics_;  // but for the passing one
+  std::set<std::string> topics_;                     // but for the passing one
   std::set<broker::TopicPartition> asked_for_ends_;  // by the last promotion
   Administrator source_admin_;
   KafkaClient source_tool_;
