@@ -42,7 +42,8 @@ def build_previous_package():
     subprocess.run([checkout / "scripts/packages.sh", "build", "packaging"], stdout=sys.stderr, check=True)
     # Releases before 0.6 need Debian's own compiler. Later ones find theirs with toolchain.sh.
     path = os.environ["PATH"] if (checkout / "scripts/toolchain.sh").exists() else f"/usr/bin:{os.environ['PATH']}"
-    subprocess.run([checkout / "scripts/build.sh", "release", "installable"], stdout=sys.stderr, check=True, env={**os.environ, "PATH": path})
+    subprocess.run([checkout / "scripts/build.sh", "release", "installable"], stdout=sys.stderr, check=True,
+                   env={**os.environ, "PATH": path})
     return build_package(checkout, "--built", checkout / "build/release")
 
 
