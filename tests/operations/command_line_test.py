@@ -2,6 +2,7 @@
 import contextlib
 import json
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -130,6 +131,14 @@ def test_bootstrap_servers_in_a_file_are_compared_too(production, staging, tmp_p
     (tmp_path / "client").write_text(f"bootstrap.servers={staging.broker(1).address}\n")
     assert "do not belong" in production.synod("--command-config", tmp_path / "client", "topic", "purge", "old", code=1).stderr
     assert "old" in production.synod("--brokers", production.broker(1).address, "topic", "undelete").stdout
+
+
+def test_a_frozen_broker_does_not_hold_up_a_wait_for_the_whole_timeout(staging):
+    staging.broker(1).process.send_signal(signal.SIGSTOP)
+    try:
+        assert "does not answer" in staging.synod("--timeout", "1h", "broker", "wait", 1, "--wait", "1s", code=3).stderr
+    finally:
+        staging.broker(1).process.send_signal(signal.SIGCONT)
 
 
 def test_brokers_that_do_not_answer_allow_reads_but_no_change(production):
