@@ -77,6 +77,7 @@ std::unique_ptr<EnsembleSession> SynodBelow::Connect(Executor* loop) {
 // Right after `server` applied them, which is the first to do so.
 void SynodBelow::See(ServerId server, const std::vector<tree::Event>& events) {
   const tree::DataTree& tree = servers_[server.value() - 1]->state_machine()->tree();
+  last_zxid_ = servers_[server.value() - 1]->state_machine()->last_zxid().value();
   std::set<std::string> paths;
   for (const tree::Event& event : events) paths.insert(event.path);
   std::vector<ZnodeChange> changes;
@@ -97,11 +98,13 @@ std::optional<Value> SynodBelow::Get(const std::string& path) const {
   return found == tree_.end() ? std::nullopt : std::optional(found->second);
 }
 
-void SynodBelow::ReadTree(int64_t from, Tree done) {
+void SynodBelow::ReadTree(int64_t from, Tree done) { ReadTreeFrom(std::max(from, last_zxid_), std::move(done)); }
+
+void SynodBelow::ReadTreeFrom(int64_t from, Tree done) {
   world_->At(Delay(), [this, from, done = std::move(done)]() mutable {
     SimServer& server = *servers_[random_.Below(servers_.size())];
     if (!server.up() || server.paused() || server.state_machine()->last_zxid().value() < from)
-      return ReadTree(from, std::move(done));
+      return ReadTreeFrom(from, std::move(done));
     std::vector<ZnodeChange> nodes;
     Walk(server.state_machine()->tree(), "/", &nodes);
     const int64_t newest = server.state_machine()->last_zxid().value();

@@ -43,7 +43,7 @@ class SynodBelow final : public EnsembleBelow {
   void Add(SynodSession* session) { sessions_.push_back(session); }
   void Remove(SynodSession* session) { std::erase(sessions_, session); }
   // The znodes of an image as some server has it that has applied `from`, and what that one has applied. Comes when
-  // there is one.
+  // there is one. It is linearizable, as coordination::ReadTree is.
   using Tree = std::function<void(std::vector<broker::cluster::ZnodeChange> nodes, int64_t newest)>;
   void ReadTree(int64_t from, Tree done);
   void Count(broker::cluster::WriteResult result) { ++outcomes_[result]; }
@@ -51,6 +51,7 @@ class SynodBelow final : public EnsembleBelow {
 
  private:
   void See(ServerId server, const std::vector<tree::Event>& events);
+  void ReadTreeFrom(int64_t from, Tree done);
   SimServer* Leader();
   void Crash(SimServer& server);
   void Start(SimServer& server);
@@ -67,6 +68,7 @@ class SynodBelow final : public EnsembleBelow {
   std::vector<SynodSession*> sessions_;
   std::vector<Observer> observers_;
   std::map<std::string, broker::cluster::Value> tree_;  // as of the last transaction
+  int64_t last_zxid_ = 0;                               // of that transaction
   std::map<broker::cluster::WriteResult, uint64_t> outcomes_;
   uint64_t crashes_ = 0;
   uint64_t pauses_ = 0;
