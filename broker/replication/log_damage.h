@@ -37,6 +37,12 @@ class LogDamage {
   bool has_bad_segment() const { return suspect_.verdict != Verdict::kUndecided; }
   bool gave_up_segment() const { return suspect_.verdict == Verdict::kGivenUp; }
   ReplicaRepair& repair() { return repair_; }
+  // Kept by the scrubbers. It is here so that it follows a move, and does not pass to a later replica of this name.
+  struct Verification {
+    bool requested = false;
+    bool found_damage = false;  // since the last request
+  };
+  Verification& verification() { return verification_; }
 
   // Begins to read a segment again if the log has met a read error.
   void WatchReadErrors();
@@ -72,6 +78,7 @@ class LogDamage {
   ReplicaRepair repair_;
   int64_t unproven_end_;  // what is below it and above the high watermark was not read since the start
   Suspect suspect_;
+  Verification verification_;
   std::unique_ptr<TaskScope> watching_;  // null: no read is under way or scheduled
 };
 

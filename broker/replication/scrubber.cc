@@ -87,11 +87,12 @@ void Scrubber::Store() {
 void Scrubber::Request(const TopicPartition& name) {
   const Partition* const partition = parts_.find(name);
   if (partition == nullptr) return;
+  partition->damage().verification().requested = true;
   Job& job = requested_[name];
   if (job.topic_id == partition->topic_id()) return;
   job = Job();
   job.topic_id = partition->topic_id();
-  found_.erase(name);
+  partition->damage().verification().found_damage = false;
   if (!working_ && requested_.size() == 1) StepAfter(absl::ZeroDuration());
 }
 
@@ -250,7 +251,7 @@ void Scrubber::Confirm(Partition* partition, Job* job) {
 }
 
 void Scrubber::OnDamage(Partition* partition) {
-  found_.insert(partition->name());
+  partition->damage().verification().found_damage = true;
   partition->CheckInSync();
 }
 

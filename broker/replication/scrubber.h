@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -46,8 +45,6 @@ class Scrubber {
   void Request(const TopicPartition& name);
   // Of a requested replica; nullopt if it is done.
   std::optional<int64_t> RemainingBytes(const TopicPartition& name) const;
-  // Whether it has met damage since the replica was last requested.
-  bool FoundDamageIn(const TopicPartition& name) const { return found_.contains(name); }
 
   // Since the last full pass ended, or since the directory was first used with a scrubber.
   absl::Duration Age() const;
@@ -96,7 +93,6 @@ class Scrubber {
   Job pass_job_;
   double pass_rate_ = 0;  // bytes per second
   std::map<TopicPartition, Job> requested_;
-  std::set<TopicPartition> found_;
   uint64_t verified_bytes_ = 0;
   bool working_ = false;
   std::unique_ptr<TaskScope> timer_;

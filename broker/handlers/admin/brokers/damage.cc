@@ -53,18 +53,19 @@ protocol::VerifyReplicasResponse VerifyReplicas(const DataParts& parts,
     const TopicPartition& name = partition->name();
     if (request.topic.has_value() && name.topic != *request.topic) return;
     if (request.start) replicas.ScrubberOf(partition->directory()).Request(name);
-    ++response.replicas;
+    const auto [requested, found_damage] = partition->damage().verification();
+    if (found_damage || partition->log()->NextDamage(0).has_value() ||
+        partition->log()->unreadable_segment().has_value())
+      ListDamage(*partition, &response);
+    ++(requested ? response.replicas : response.added_replicas);
+    if (!requested) return;
     response.bytes += partition->log()->size_bytes();
     // It may have moved since it was requested.
-    bool found = partition->log()->NextDamage(0).has_value() || partition->log()->unreadable_segment().has_value();
     for (const auto& directory : replicas.directories()) {
-      const replication::Scrubber& scrubber = replicas.ScrubberOf(directory.get());
-      const std::optional<int64_t> remaining = scrubber.RemainingBytes(name);
+      const std::optional<int64_t> remaining = replicas.ScrubberOf(directory.get()).RemainingBytes(name);
       response.remaining_replicas += remaining.has_value() ? 1 : 0;
       response.remaining_bytes += remaining.value_or(0);
-      found |= scrubber.FoundDamageIn(name);
     }
-    if (found) ListDamage(*partition, &response);
   });
   return response;
 }

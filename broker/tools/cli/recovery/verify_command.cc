@@ -86,26 +86,8 @@ std::map<int32_t, absl::StatusOr<Verified>> AwaitVerification(Environment& env, 
   return results;
 }
 
-// The replicas that a broker is to have, with the ids of their topics.
-using HostedReplicas = std::set<std::pair<TopicPartition, std::string>>;
-absl::StatusOr<HostedReplicas> ReplicasOn(BrokerConnections& brokers, int32_t id) {
-  SYNOD_RETURN_IF_ERROR(brokers.Refresh());
-  HostedReplicas replicas;
-  for (const auto& [name, topic] : brokers.metadata().topics) {
-    for (const auto& [index, partition] : topic.partitions) {
-      if (std::ranges::count(partition.replicas, id) > 0) replicas.emplace(TopicPartition{name, index}, topic.id);
-    }
-  }
-  return replicas;
-}
-
-// Returns whether all is intact now. The replicas in `added` came after the start. The broker counts them without
-// having read them, and what it has repaired under their names was in their predecessors.
-bool PrintVerified(Environment& env, int32_t id, Verified verified, const std::set<TopicPartition>& added) {
-  verified.replicas = std::max(verified.replicas - static_cast<int32_t>(added.size()), 0);
-  std::erase_if(verified.damaged, [&added](const auto& replica) {
-    return replica.ranges.empty() && added.contains({replica.topic, replica.partition});
-  });
+// Returns whether all is intact now.
+bool PrintVerified(Environment& env, int32_t id, const Verified& verified) {
   JsonValue damaged = JsonValue::array();
   std::string text = absl::StrCat("Broker ", id, ": verified ", verified.replicas,
                                   verified.replicas == 1 ? " replica, " : " replicas, ",
@@ -130,13 +112,13 @@ bool PrintVerified(Environment& env, int32_t id, Verified verified, const std::s
   }
   if (verified.offline_replicas > 0)
     absl::StrAppend(&text, "  Offline replicas that were not verified: ", verified.offline_replicas, "\n");
-  if (!added.empty())
-    absl::StrAppend(&text, "  Replicas that were added meanwhile, and not verified: ", added.size(), "\n");
+  if (verified.added_replicas > 0)
+    absl::StrAppend(&text, "  Replicas that were added meanwhile, and not verified: ", verified.added_replicas, "\n");
   const JsonValue json = {{"broker", id},
                           {"replicas", verified.replicas},
                           {"bytes", verified.bytes},
                           {"offline_replicas", verified.offline_replicas},
-                          {"added_replicas", added.size()},
+                          {"added_replicas", verified.added_replicas},
                           {"damaged", damaged}};
   env.io.out << (env.settings.json ? JsonText(json) + "\n" : text) << std::flush;
   return verified.offline_replicas == 0 && !HasRanges(verified, /*gaps=*/true);
@@ -147,7 +129,6 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
   if (access.brokers == nullptr) return access.code;
   std::set<int32_t> ids;
   absl::StatusOr<kafka::Topic> found;
-  absl::StatusOr<HostedReplicas> before;
   if (topic.has_value()) {
     found = access.brokers->Topic(*topic);
     if (!found.ok()) return FailBrokers(env, found.status(), *topic);
@@ -155,8 +136,6 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
       ids.insert(partition.replicas.begin(), partition.replicas.end());
   } else {
     ids.insert(broker_id);
-    before = ReplicasOn(*access.brokers, broker_id);
-    if (!before.ok()) return env.Fail(before.status());
   }
   const Interrupts interrupts;
   const auto results = AwaitVerification(env, *access.brokers, ids, topic);
@@ -168,18 +147,10 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
     if (now.ok() && now->id != found->id)
       return env.Refuse("topic " + *topic + " was deleted and created again meanwhile; run the command again");
   }
-  std::set<TopicPartition> added;
-  if (!topic.has_value() && results.at(broker_id).ok()) {
-    const absl::StatusOr<HostedReplicas> now = ReplicasOn(*access.brokers, broker_id);
-    if (!now.ok()) return env.Fail(now.status());
-    for (const auto& replica : *now) {
-      if (!before->contains(replica)) added.insert(replica.first);
-    }
-  }
   int code = kExitOk;
   bool intact = true;
   for (const auto& [id, result] : results) {
-    if (result.ok()) intact &= PrintVerified(env, id, *result, added);
+    if (result.ok()) intact &= PrintVerified(env, id, *result);
     if (!result.ok())
       code = std::max(code, env.Fail({result.status().code(),
                                       absl::StrCat("broker ", id, " was not verified: ", result.status().message())}));
