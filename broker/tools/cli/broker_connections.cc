@@ -45,20 +45,15 @@ absl::Status BrokerStatus(int16_t error_code, std::string_view what) {
 }
 
 absl::Duration TimeoutWithin(absl::Duration wait, absl::Duration timeout) {
-  return std::min(timeout, std::max(wait, absl::Seconds(2)));
+  return std::min(timeout, std::max(wait, absl::Seconds(5)));
 }
 
 BrokerConnections::BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security,
-                                     absl::Duration timeout)
-    : servers_(std::move(servers)), security_(std::move(security)), timeout_(std::min(timeout, absl::Hours(1))) {}
-
-void BrokerConnections::SetTimeout(absl::Duration timeout) {
-  timeout_ = timeout;
-  if (any_ != nullptr) any_->set_timeout(timeout);
-  for (const auto& [id, connection] : connections_) {
-    if (connection != nullptr) connection->set_timeout(timeout);
-  }
-}
+                                     absl::Duration timeout, std::string broker_title)
+    : servers_(std::move(servers)),
+      security_(std::move(security)),
+      timeout_(std::min(timeout, absl::Hours(1))),
+      broker_title_(std::move(broker_title)) {}
 
 absl::Status BrokerConnections::Refresh(kafka::TopicNames topics) {
   SYNOD_ASSIGN_OR_RETURN(metadata_, AskAny([&](auto& to) { return kafka::GetMetadata(to, topics); }));
@@ -166,7 +161,7 @@ void BrokerConnections::RunOnEach(const std::vector<int32_t>& brokers,
 }
 
 absl::Status BrokerConnections::Fail(int32_t broker, const absl::Status& status) {
-  absl::Status named(status.code(), absl::StrCat("broker ", broker, ": ", status.message()));
+  absl::Status named(status.code(), absl::StrCat(broker_title_, " ", broker, ": ", status.message()));
   // A broker that refuses one request, or does not serve it, still answers others.
   if (absl::IsFailedPrecondition(status) && connections_[broker] != nullptr) return named;
   connections_.erase(broker);

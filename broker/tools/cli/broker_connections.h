@@ -10,7 +10,6 @@
 #include <type_traits>
 #include <vector>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -39,20 +38,14 @@ class BrokerConnections {
  public:
   using Choice = std::function<absl::StatusOr<int32_t>()>;
 
-  // `servers` is Kafka's bootstrap.servers. Connects when it is first used.
-  BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security, absl::Duration timeout);
+  // `servers` is Kafka's bootstrap.servers. Connects when it is first used. Errors begin with `broker_title` and an id.
+  BrokerConnections(std::string servers, std::shared_ptr<const KafkaSecurity> security, absl::Duration timeout,
+                    std::string broker_title = "broker");
 
   const std::string& servers() const { return servers_; }
   const std::shared_ptr<const KafkaSecurity>& security() const { return security_; }
   int32_t timeout_ms() const { return static_cast<int32_t>(absl::ToInt64Milliseconds(timeout_)); }
   const kafka::Metadata& metadata() const { return metadata_; }
-
-  // While the result exists, a broker that does not answer holds up a request no longer than `wait`.
-  [[nodiscard]] auto LimitTimeout(absl::Duration wait) {
-    const absl::Duration before = timeout_;
-    SetTimeout(TimeoutWithin(wait, timeout_));
-    return absl::Cleanup([this, before] { SetTimeout(before); });
-  }
 
   // Reads the metadata again, and forgets which brokers have failed.
   absl::Status Refresh(kafka::TopicNames topics = std::nullopt);
@@ -117,7 +110,6 @@ class BrokerConnections {
   }
 
  private:
-  void SetTimeout(absl::Duration timeout);
   absl::Status Bootstrap();
   absl::StatusOr<int32_t> AwaitResponding(const Choice& choose);
   absl::StatusOr<kafka::KafkaConnection*> Connect(int32_t broker);
@@ -127,7 +119,8 @@ class BrokerConnections {
 
   const std::string servers_;
   const std::shared_ptr<const KafkaSecurity> security_;
-  absl::Duration timeout_;
+  const absl::Duration timeout_;
+  const std::string broker_title_;
   kafka::TopicNames topics_;  // of metadata_
   kafka::Metadata metadata_;
   std::unique_ptr<kafka::KafkaConnection> any_;  // to one of servers_

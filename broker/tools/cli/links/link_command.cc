@@ -131,6 +131,8 @@ int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Sta
       return env.UsageError("give --throttle, or an option that adds or excludes topics or groups");
     if (!o.source_config.empty()) needs = kLinkAll;
   }
+  if (action == &PromoteLink || action == &ReverseLink || action == &RewindLink)
+    env.settings.timeout = TimeoutWithin(o.wait, env.settings.timeout);
   const EnsembleAccess ensemble =
       ConnectToEnsemble(env, (needs & kLinkWrites) != 0 ? EnsembleUse::kChange : EnsembleUse::kRead);
   client::BlockingClient* const client = ensemble.client;
@@ -141,8 +143,8 @@ int RunLinkVerb(Environment& env, const LinkOptions& o, uint8_t needs, absl::Sta
     if (!security.ok()) return env.UsageError(absl::StrCat("--source-config: ", security.status().message()));
     if ((*security)->bootstrap_servers.empty())
       return env.UsageError(o.source_config + " must name the source in bootstrap.servers");
-    command.source =
-        std::make_unique<BrokerConnections>((*security)->bootstrap_servers, *security, env.settings.timeout);
+    command.source = std::make_unique<BrokerConnections>((*security)->bootstrap_servers, *security,
+                                                         env.settings.timeout, "the source's broker");
     if (const absl::Status read = command.source->Refresh(); !read.ok())
       return env.Fail({read.code(), absl::StrCat("the source: ", read.message())});
   }

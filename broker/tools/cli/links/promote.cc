@@ -188,7 +188,6 @@ class Promotion {
       return absl::UnavailableError(absl::StrCat("after --wait ", absl::FormatDuration(o_.wait), ": ", why));
     };
     const auto tell = [this](const std::string& why) { Tell(why); };
-    const auto local_limit = local_.LimitTimeout(o_.wait), source_limit = source_.LimitTimeout(o_.wait);
     bool first = true;
     return WaitUntilClear(command_.env,
                           {o_.wait, overdue, tell, absl::ZeroDuration(), kPromotionProgress, kPromotionPoll},

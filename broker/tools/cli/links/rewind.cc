@@ -145,7 +145,6 @@ absl::Status AwaitRewoundLeaders(LinkCommand& command, const std::vector<std::st
     SYNOD_RETURN_IF_ERROR(CheckLeadersServe(*command.local, partitions));
     return "";
   };
-  const auto limit = command.local->LimitTimeout(command.options.wait);
   return WaitUntilClear(command.env, {command.options.wait, overdue}, obstacle);
 }
 
