@@ -166,6 +166,7 @@ def test_a_topic_that_either_site_hides_is_not_left_out_silently(tmp_path):
         east.create("orders")
         source = west.source_file("east", east.bootstrap())
         hide(west, "near")
+        hide(east, "near")
         hide(east, "far")
         assert "these topics here: near" in west.synod("link", "create", "east", "--topics", "near", "--attach", *source, code=1)
         assert "at the source: far" in west.synod("link", "create", "east", "--topics", "far", "--attach", *source, code=1)
@@ -173,6 +174,10 @@ def test_a_topic_that_either_site_hides_is_not_left_out_silently(tmp_path):
         west.wait_healthy("east", 1)
         hide(west, "orders")
         assert "these topics here: orders" in reverse(west, east, "east", "west", "--execute", code=1)
+        west.synod("topic", "acl", "remove", "--topic", "orders", "--deny-principal", "User:*", "--operation", "Describe")
+        west.synod("link", "promote", "east", *source, "--settle", "200ms", "--execute")
+        hide(east, "orders")
+        assert "at the source: orders" in unfence(west, code=1)
 
 
 def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):

@@ -31,15 +31,16 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
   return CheckOtherLinks(command.store, wanted);
 }
 
-// A topic that one side hides would not be attached, and would go on taking writes here.
-absl::Status CheckAttachedAreVisible(const LinkCommand& command, const cluster::LinkSelection& selection) {
-  std::set<std::string> selected;
-  for (const BrokerConnections* const side : {command.local.get(), command.source.get()}) {
-    for (const auto& [name, topic] : side->metadata().topics) {
-      if (selection.HasTopic(name)) selected.insert(name);
-    }
+// A topic that either side hides would not be attached, and would go on taking writes here. The ensemble lists all.
+absl::Status CheckAttachedAreVisible(LinkCommand& command, const cluster::LinkSelection& selection) {
+  SYNOD_ASSIGN_OR_RETURN(const auto nodes, command.store.Children(cluster::kTopicsPath));
+  std::vector<std::string> selected;
+  for (const client::ListEntry& node : nodes) {
+    if (selection.HasTopic(node.name)) selected.push_back(node.name);
   }
-  return command.CheckTopicsAreVisible({selected.begin(), selected.end()});
+  const absl::Status visible = command.CheckTopicsAreVisible(selected);
+  if (!absl::IsPermissionDenied(visible)) return visible;
+  return absl::PermissionDeniedError(absl::StrCat(visible.message(), ", or leave them out with --exclude-topics"));
 }
 
 // Kafka's protocol does not tell whose offsets are pending, but the names of their znodes do.
@@ -130,10 +131,8 @@ absl::Status CreateLink(LinkCommand& command) {
     if (o.attach) link.topics[name] = AttachedTopic(o.name, name, command.local->metadata().topics.at(name), topic);
   }
   SYNOD_RETURN_IF_ERROR(CheckLinkFits(command, link));
+  if (o.attach) SYNOD_RETURN_IF_ERROR(CheckAttachedAreVisible(command, selection));
   SYNOD_ASSIGN_OR_RETURN(LinkFindings found, CheckNewLink(command, topics));
-  if (const absl::Status visible = o.attach ? CheckAttachedAreVisible(command, selection) : absl::OkStatus();
-      !visible.ok())
-    found.errors.emplace_back(visible.message());
   if (!existing.empty() && o.attach)
     found.notes.push_back("these topics become read-only here: " + SomeNames(existing));
   if (!existing.empty() && !o.attach)

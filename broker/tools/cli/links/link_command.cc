@@ -97,6 +97,7 @@ absl::Status UnfenceLink(LinkCommand& command) {
                 "Write to User:*, or synod.read.only.");
     return absl::OkStatus();
   }
+  SYNOD_RETURN_IF_ERROR(command.CheckTopicsAreVisible(deleted));
   if (!present.empty()) {
     SYNOD_ASSIGN_OR_RETURN(const SourceFence fence, SourceFence::Choose(command.source.get(), present));
     SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> following, fence.Following());
