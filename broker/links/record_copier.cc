@@ -16,6 +16,16 @@ constexpr uint64_t kTicksPerScan = 8;
 constexpr size_t kStatesPerWrite = 20;  // the leaders of a topic's other partitions write the same znode
 constexpr int64_t kStoredTimeStepMsMin = 1000;
 
+// The first offset of the transactions that were open at the end of the copied records, or -1. None of them commits
+// (C8).
+int64_t FirstOpenAt(const log::PartitionLog& log, int64_t end) {
+  int64_t first = end;
+  for (const auto& [producer, open] : log.open_transactions()) first = std::min(first, open.first_offset);
+  for (const log::AbortedTransaction& aborted : log.AbortedTransactions(end, end + 1))
+    first = std::min(first, aborted.first_offset);
+  return first < end ? first : -1;
+}
+
 }  // namespace
 
 RecordCopier::RecordCopier(const LinkContext* context, const replication::Replicas* replicas)
@@ -147,8 +157,10 @@ void RecordCopier::AddCopiedEnds(std::map<TopicId, cluster::LinkedTopic>* change
     cluster::LinkedPartition state = topic->partition(partition->name().partition);
     const int64_t end = partition->log()->EndOfEpoch(LeaderEpoch(state.failover_epoch.value() - 1)).end_offset;
     if (end > partition->high_watermark()) return;  // the next leader may have less
-    // A log without copied records may have deleted its own too, and too high an offset would hide stranded records.
-    if (end == 0 || end > partition->log()->start_offset()) state.promoted_at = std::max(state.promoted_at, end);
+    // A log without copied records may have deleted its own too, so its answer only stands in for a missing one.
+    if (end > partition->log()->start_offset() || state.promoted_at < 0)
+      state.promoted_at = std::max(state.promoted_at, end);
+    state.aborted_from = FirstOpenAt(*partition->log(), end);
     state.failover_epoch = kNoEpoch;
     changed->try_emplace(partition->topic_id(), *topic).first->second.partitions[partition->name().partition] = state;
   });

@@ -12,14 +12,20 @@ namespace {
 
 // Empty if the source has nothing that the copy lacks. `record` is null for a topic that was never copied.
 std::string StrandedRecords(const cluster::LinkedTopic* record, int32_t partition, int64_t end) {
-  const int64_t from = record == nullptr ? 0 : record->partition(partition).promoted_at;
+  const cluster::LinkedPartition stored =
+      record == nullptr ? cluster::LinkedPartition{.promoted_at = 0} : record->partition(partition);
+  const int64_t from = stored.promoted_at;
   if (end == 0 || end == from) return "";
   if (from < 0)
     return absl::StrCat("the source ends at offset ", end,
-                        ", and the partition was offline or missing at the promotion");
-  if (end > from)
+                        ", and any of its records may be lacking, because the partition had diverged, or was offline "
+                        "or missing at the promotion");
+  if (end > from) {
+    const std::string aborted = absl::StrCat(", and may have committed transactions from offset ", stored.aborted_from,
+                                             " that the failover has aborted here");
     return absl::StrCat("the source has offsets ", from, " to ", end - 1,
-                        ", which were not copied before the promotion");
+                        ", which were not copied before the promotion", stored.aborted_from < 0 ? "" : aborted);
+  }
   if (!record->source_id.empty()) return "";
   return absl::StrCat("the source ends at offset ", end, ", below the promotion at ", from,
                       "; it has no topic ids, so this may be a new topic of the same name");

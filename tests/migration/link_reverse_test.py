@@ -196,6 +196,24 @@ def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):
     assert not east.faults("west")
 
 
+def test_a_failover_does_not_understate_what_only_the_source_has(sites):
+    east, west = sites
+    for site, count in ((east, 2), (west, 5)):
+        site.create("Diverged")
+        site.produce("Diverged", range(count))
+    west.synod("link", "create", "other", "--topics", "Diverged", "--attach", *west.source_file("other", east.bootstrap()))
+    wait(lambda: west.faults("other") == {("Diverged", "diverged")}, "the logs are compared")
+    assert "Diverged has diverged" in west.synod("link", "failover", "other", "--execute")
+    wait(lambda: west.faults("other") == {("Diverged", "stranded records")}, "the shorter source's records are reported")
+
+    with Producer(east.bootstrap(), "payer") as payer:
+        payer.begin("orders", ["open"])
+        wait(lambda: len(west.records("orders")) == 11, "the open transaction is copied")
+        west.synod("link", "failover", "east", "--execute")
+        payer.commit()
+    wait(lambda: "may have committed transactions from offset 10 " in west.synod("link", "describe", "east"), "it is named")
+
+
 def test_the_stranded_records_of_a_busy_source_begin_where_the_copy_ends(sites):
     east, west = sites
     west.wait_healthy("east", 2)

@@ -43,6 +43,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
   if (partition.promoted_at >= 0) json["promoted_at"] = partition.promoted_at;
   if (partition.restart_epoch != kNoEpoch) json["restart_epoch"] = partition.restart_epoch.value();
   if (partition.failover_epoch != kNoEpoch) json["failover_epoch"] = partition.failover_epoch.value();
+  if (partition.aborted_from >= 0) json["aborted_from"] = partition.aborted_from;
   if (partition.rewind_offset >= 0) {
     json["rewind_offset"] = partition.rewind_offset;
     json["rewind_epoch"] = partition.rewind_epoch.value();
@@ -60,6 +61,7 @@ absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   };
   SYNOD_RETURN_IF_ERROR(optional("current_ms", &partition.current_ms));
   SYNOD_RETURN_IF_ERROR(optional("promoted_at", &partition.promoted_at));
+  SYNOD_RETURN_IF_ERROR(optional("aborted_from", &partition.aborted_from));
   SYNOD_RETURN_IF_ERROR(optional("rewind_offset", &partition.rewind_offset));
   SYNOD_RETURN_IF_ERROR(optional("rewind_epoch", &epoch));
   SYNOD_RETURN_IF_ERROR(optional("restart_epoch", &restart_epoch));
@@ -84,6 +86,16 @@ bool IsLinkName(std::string_view name) {
 std::string LinkPath(const std::string& name) { return std::string(kLinksPath) + "/" + name; }
 
 std::string LinkedTopicPath(const TopicId& id) { return std::string(kLinkedTopicsPath) + "/" + id.ToString(); }
+
+LinkedPartition LinkedTopic::AfterFailover(int32_t index, int64_t end, LeaderEpoch leader_epoch) const {
+  const LinkedPartition now = partition(index);
+  const bool below_floor = leader_epoch < epoch_floor;
+  const bool awaits_rewind = below_floor && (now.rewind_offset >= 0 || now.restart_epoch == epoch_floor);
+  // The log may have other records than the source, so its end says nothing of what was copied.
+  if (now.unconfirmed || awaits_rewind) return {};
+  // Below the floor, the log may have records of this epoch from before it was attached.
+  return {.promoted_at = end, .failover_epoch = below_floor ? kNoEpoch : leader_epoch};
+}
 
 std::string EncodeLink(const Link& link) {
   Json json = {{"version", UsesLinkChanges(link) ? 2 : 1},

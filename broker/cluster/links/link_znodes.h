@@ -47,6 +47,7 @@ struct LinkedPartition {
   // Set by a failover, and removed by the leader when it has corrected `promoted_at`. The partition's own records have
   // this leader epoch or a later one.
   LeaderEpoch failover_epoch = kNoEpoch;
+  int64_t aborted_from = -1;  // the first offset of a copied transaction that the failover has aborted
   bool operator==(const LinkedPartition&) const = default;
 };
 
@@ -75,11 +76,8 @@ struct LinkedTopic {
   LinkedPartition partition(int32_t index) const {
     return partitions.contains(index) ? partitions.at(index) : LinkedPartition();
   }
-  // A failover cannot know where copying stops, so it leaves that to the partition's leader (C7). Below the floor, the
-  // log may have older records of `leader_epoch`.
-  void AskForCopiedEnd(int32_t index, LeaderEpoch leader_epoch) {
-    if (leader_epoch >= epoch_floor) partitions[index].failover_epoch = leader_epoch;
-  }
+  // What a failover stores for a partition (C7). It cannot know where copying stops, so the leader corrects `end`.
+  LinkedPartition AfterFailover(int32_t index, int64_t end, LeaderEpoch leader_epoch) const;
   // Whether a topic of the source with this id is another than the one that was copied.
   bool IsReplacedBy(const TopicId& id) const { return !source_id.empty() && !id.empty() && id != source_id; }
 };

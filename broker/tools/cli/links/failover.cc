@@ -121,12 +121,16 @@ absl::Status FailOverLink(LinkCommand& command) {
   SYNOD_ASSIGN_OR_RETURN(const std::vector<std::string> topics, link.Select(command.options.topics));
   SYNOD_RETURN_IF_ERROR(command.CheckTopicsAreVisible(topics));
   const std::vector<TopicPartition> partitions = PartitionsOfTopics(*command.local, topics);
-  command.Say("plan", absl::StrCat("Topics: ", SomeNames(topics), " (", partitions.size(), " partitions)"));
+  command.Say("plan", absl::StrCat("Topics: ", SomeNames(topics), " (", Counted(partitions.size(), "partition"), ")"));
   for (const std::string& name : topics) {
     const auto stale = [](const auto& entry) { return entry.second.stale; };
     if (!command.options.force && std::ranges::any_of(link.topics.at(name).partitions, stale))
       return absl::FailedPreconditionError(
           "topic " + name + " is stale, so it may hold keys that the source has deleted; add --force to accept that");
+    if (std::ranges::any_of(link.topics.at(name).partitions,
+                            [](const auto& entry) { return entry.second.unconfirmed; }))
+      command.Say("warning",
+                  name + " has diverged or was not compared with the source yet, so it may lack records at any offset");
     if (link.topics.at(name).excluded)
       command.Say("warning", name + " lacks the records and group offsets since it was excluded from the link");
     if (!link.report.lagging.contains(name)) continue;

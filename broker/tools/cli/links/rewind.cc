@@ -80,7 +80,7 @@ void SayPlanOf(LinkCommand& command, const TopicPartition& name, const SurveyedP
         printing(partition.logs.start));
   for (const auto& [producer, first] : partition.undone)
     say("only this cluster has committed the records of producer ", producer, " in offsets ", first, " to ",
-        plan.cut - 1, printing(first));
+        plan.cut - 1, ", which will be aborted and not quarantined", printing(first));
   if (!partition.undone_is_exact)
     say("it cannot be known which transactions that were open at offset ", plan.cut,
         " only this cluster has committed");
@@ -203,9 +203,10 @@ absl::Status RewindLink(LinkCommand& command) {
     if (!groups.empty()) SYNOD_RETURN_IF_ERROR(CommitRestoredGroups(*command.local, groups));
     if (!survey.empty()) SYNOD_RETURN_IF_ERROR(RewindPartitions(command, survey));
     if (changes)
-      command.Say("done",
-                  "The leaders have moved these records to quarantine (`synod topic quarantine`), and begin to copy. "
-                  "The topics are incomplete until `synod link describe` shows no lag.");
+      command.Say(
+          "done",
+          "The leaders have moved the removed records to quarantine (`synod topic quarantine`), and begin to copy. "
+          "The topics are incomplete until `synod link describe` shows no lag.");
   } else if (!survey.empty() || !groups.empty()) {
     command.Say("plan", "Nothing was changed; add --execute to follow the source.");
   }

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "broker/cluster/maps.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/model/topic_settings.h"
@@ -58,13 +57,14 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
   const auto promote = [&](StoredLink::Topic* topic, std::vector<client::Operation>* more) -> absl::Status {
     if (loss.has_value() && topic->name == topics.front()) AddAcceptedLoss(*loss, more);
     topic->promoted = true;
-    topic->partitions.clear();
-    for (auto end = ends.lower_bound({topic->name, 0}); end != ends.end() && end->first.topic == topic->name; ++end)
-      topic->partitions[end->first.partition].promoted_at = end->second;
-    if (const auto* const here = cluster::Find(command.local->metadata().topics, topic->name); here && loss) {
-      for (const auto& [index, partition] : here->partitions)
-        topic->AskForCopiedEnd(index, broker::LeaderEpoch(partition.leader_epoch));
+    std::map<int32_t, cluster::LinkedPartition> partitions;
+    for (const TopicPartition& name : PartitionsOfTopics(*command.local, {topic->name})) {
+      const int64_t end = ends.contains(name) ? ends.at(name) : -1;
+      const broker::LeaderEpoch epoch(command.local->metadata().Find(name)->leader_epoch);
+      partitions[name.partition] = loss.has_value() ? topic->AfterFailover(name.partition, end, epoch)
+                                                    : cluster::LinkedPartition{.promoted_at = end};
     }
+    topic->partitions = std::move(partitions);
     if (topic->since_ms > 0) return absl::OkStatus();
     // An attached topic may still have the fence from its time as a source.
     if (!configs.contains(topic->name)) {

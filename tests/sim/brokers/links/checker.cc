@@ -170,8 +170,13 @@ int64_t LinkChecker::CopiedEnd(const broker::TopicPartition& name) const {
 bool LinkChecker::KnowsCopiedEnd(const broker::TopicPartition& name) const {
   const broker::cluster::LinkedPartition stored = copy_.Linked(name.topic).value().partition(name.partition);
   const int64_t end = CopiedEnd(name);
-  const bool deleted = end > 0 && end <= copy_.Leader(name)->log()->start_offset();
-  return stored.failover_epoch == broker::kNoEpoch && (deleted ? stored.promoted_at <= end : stored.promoted_at == end);
+  const broker::log::PartitionLog& log = *copy_.Leader(name)->log();
+  if (stored.failover_epoch != broker::kNoEpoch) return false;
+  if (end <= log.start_offset()) return stored.promoted_at >= 0 && stored.promoted_at <= end;
+  const auto is_named = [&](const broker::log::AbortedTransaction& aborted) {
+    return aborted.first_offset >= end || (stored.aborted_from >= 0 && stored.aborted_from <= aborted.first_offset);
+  };
+  return stored.promoted_at == end && std::ranges::all_of(log.AbortedTransactions(end, end + 1), is_named);
 }
 
 void LinkChecker::CompareLogs(const broker::TopicPartition& name, bool whole) {

@@ -44,7 +44,7 @@ class LinkChecker {
   void CompareLogs(const broker::TopicPartition& name, bool whole);
   // Where the copy's own records begin, or else its end.
   int64_t CopiedEnd(const broker::TopicPartition& name) const;
-  // Whether the leader has stored that offset after a failover.
+  // Whether the leader has stored that offset after a failover, and the transactions that were open there.
   bool KnowsCopiedEnd(const broker::TopicPartition& name) const;
   // Empty: the copy has the offsets of all the source's groups in these partitions, and none is ahead.
   std::string MissingOffset(const std::vector<broker::TopicPartition>& names) const;

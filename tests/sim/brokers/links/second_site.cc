@@ -209,15 +209,15 @@ void SecondSite::Promote() {
   asked_for_ends_.clear();
   ChangeTopics([this](cluster::LinkedTopic* topic) {
     topic->promoted = true;
-    topic->partitions.clear();
-    for (const auto& [name, end] : judge_.Ends()) {
-      if (name.topic == topic->name) topic->partitions[name.partition].promoted_at = end;
-    }
+    const auto ends = judge_.Ends();
+    std::map<int32_t, cluster::LinkedPartition> partitions;
     for (const auto& [name, state] : judge_.states().states()) {
       if (name.topic != topic->name) continue;
-      topic->AskForCopiedEnd(name.partition, state.leader_epoch);
-      if (topic->partition(name.partition).failover_epoch != broker::kNoEpoch) asked_for_ends_.insert(name);
+      partitions[name.partition] =
+          topic->AfterFailover(name.partition, ends.contains(name) ? ends.at(name) : -1, state.leader_epoch);
+      if (partitions[name.partition].failover_epoch != broker::kNoEpoch) asked_for_ends_.insert(name);
     }
+    topic->partitions = std::move(partitions);
   });
 }
 
