@@ -11,6 +11,7 @@ from tests.harness.drivers import Refused
 from tests.harness.kafka_sites import SynodSite, wait
 from tests.harness.kafka_wire import Connection, errors
 from tests.harness.pytest_suite import run_pytest
+from tests.harness.transactional import Producer
 
 QUICK = {"synod.link.sync.interval.ms": 200}
 
