@@ -18,8 +18,8 @@ std::string StrandedRecords(const cluster::LinkedTopic* record, int32_t partitio
   if (end == 0 || end == from) return "";
   if (from < 0)
     return absl::StrCat("the source ends at offset ", end,
-                        ", and any of its records may be lacking, because the partition had diverged, or was offline "
-                        "or missing at the promotion");
+                        ", and the copy may lack any of its records, because at the promotion the partition was "
+                        "offline, missing, diverged or not yet compared");
   if (end > from) {
     const std::string aborted = absl::StrCat(", and may have committed transactions from offset ", stored.aborted_from,
                                              " that the failover has aborted here");
