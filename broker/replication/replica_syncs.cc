@@ -33,7 +33,12 @@ LeaderEpoch ReplicaSyncs::JournaledEpoch() const {
 
 bool ReplicaSyncs::LastEpochIsUnsynced() const {
   const LeaderEpoch last = partition_->log()->last_epoch();
-  if (last <= checkpointed_epochs_.second || last <= JournaledEpoch()) return false;
+  if (last <= checkpointed_epochs_.second) return false;
+  if (journaled_in_ != partition_->directory() || journaled_epoch_ < last) {
+    journaled_in_ = partition_->directory();
+    journaled_epoch_ = JournaledEpoch();
+  }
+  if (last <= journaled_epoch_) return false;
   return last <=
          partition_->directory()->journal()->Latest({partition_->topic_id(), partition_->name().partition}).epoch;
 }

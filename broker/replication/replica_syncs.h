@@ -14,6 +14,7 @@
 
 namespace synod::broker::replication {
 
+class LogDirectory;
 class Partition;
 
 // Owned by its Partition. Loop thread only.
@@ -47,6 +48,9 @@ class ReplicaSyncs {
   const std::function<void()> on_start_synced_;
   std::vector<absl::AnyInvocable<void()>> held_;                                 // while AwaitsJournal()
   std::pair<LeaderEpoch, LeaderEpoch> checkpointed_epochs_{kNoEpoch, kNoEpoch};  // the replica's, and its last batch's
+  // JournaledEpoch() as last seen. It only rises within one directory, and every sync would otherwise look it up.
+  mutable LeaderEpoch journaled_epoch_ = kNoEpoch;
+  mutable const LogDirectory* journaled_in_ = nullptr;
   bool catching_up_ = false;
   TaskScope scope_;
 };
