@@ -117,12 +117,16 @@ def cve_2022_34917_claimed_sizes_allocate_nothing(site):
             return next(int(line.split()[1]) for line in file if line.startswith("VmData:"))
 
     equal(Wire(broker).log_in(plain_token("alice"))[0], 0)
-    before, wires = data_kib(), [Wire(broker) for _ in range(200)]
-    for wire in wires:
-        wire.socket.sendall(struct.pack(">i", 65536) + bytes(2048))
-    equal(Wire(broker).log_in(plain_token("alice"))[0], 0)
-    grown = data_kib() - before
-    check(grown < 200 * 32, f"200 claims of 64 KiB took {grown} KiB")
+    # The process also grows once by 6 MiB, at no fixed time. What the claims take shows in both halves.
+    wires, grown = [], []
+    for _ in range(2):
+        before = data_kib()
+        wires += [Wire(broker) for _ in range(100)]
+        for wire in wires[-100:]:
+            wire.socket.sendall(struct.pack(">i", 65536) + bytes(2048))
+        equal(Wire(broker).log_in(plain_token("alice"))[0], 0)
+        grown.append(data_kib() - before)
+    check(min(grown) < 100 * 32, f"two times 100 claims of 64 KiB took {grown} KiB")
     equal(brokers.metric(broker, "synod_broker_unauthenticated_connections"), 200)
     wires += [Wire(broker) for _ in range(40)]
     eventually(lambda: brokers.metric(broker, "synod_broker_unauthenticated_connections") == 240, "all are accepted", DEADLINE_SECONDS)
