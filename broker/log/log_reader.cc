@@ -24,6 +24,14 @@ bool ConfirmsLength(const BatchHeader& batch, std::string_view after) {
   return after.size() >= kBatchHeaderBytes && BatchHeader::Decode(after).base_offset == batch.next_offset();
 }
 
+// Whether the batch is in the page cache and has the right checksum. It does not read a mapping, which could wait for
+// the disk.
+bool IsIntactInMemory(storage::File* file, uint64_t position, size_t size) {
+  const auto bytes = std::make_unique_for_overwrite<char[]>(size);
+  const absl::StatusOr<size_t> got = file->ReadFromMemory(position, size, bytes.get());
+  return got.ok() && *got == size && ChecksumMatches({bytes.get(), size});
+}
+
 }  // namespace
 
 absl::StatusOr<LogReader::Place> LogReader::FindPlace(size_t i, int64_t offset, MissingBytes* missing) {
@@ -216,7 +224,7 @@ absl::Status LogReader::ReadSegments(int64_t offset, int64_t limit_offset, size_
   return absl::OkStatus();
 }
 
-std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, storage::File* file, int64_t limit_offset,
+std::optional<LogReader::Run> LogReader::ValidateInPlace(const Place& place, storage::File* file, int64_t limit_offset,
                                                          size_t max_bytes, bool at_least_one) const {
   const uint64_t left = segments_[place.segment].bytes - place.position;
   Run run;
@@ -229,11 +237,15 @@ std::optional<LogReader::Run> LogReader::ValidateHeaders(const Place& place, sto
     if (!got.ok() || *got != header.size()) return std::nullopt;
     const BatchHeader batch = BatchHeader::Decode({header.data(), header.size()});
     if (!segments_.IsPlausible(place.segment, batch) || batch.base_offset != run.next_offset ||
-        batch.size_bytes() > left - run.bytes || !segments_.IsTrusted(place.segment, batch)) {
+        batch.size_bytes() > left - run.bytes) {
       return std::nullopt;
     }
     const bool fits = run.bytes + batch.size_bytes() <= max_bytes || (at_least_one && batches == 0);
     if (!fits || batch.last_offset() >= limit_offset) break;
+    if (!segments_.IsTrusted(place.segment, batch) &&
+        !IsIntactInMemory(file, place.position + run.bytes, batch.size_bytes())) {
+      return std::nullopt;
+    }
     run.bytes += batch.size_bytes();
     run.next_offset = batch.next_offset();
   }
@@ -257,7 +269,7 @@ std::shared_ptr<const FileRecords> LogReader::ReadInPlace(int64_t offset, int64_
   MissingBytes not_loaded;  // Read will miss the same bytes
   const absl::StatusOr<Place> place = FindPlace(i, offset, &not_loaded);
   if (!place.ok()) return nullptr;
-  const std::optional<Run> run = ValidateHeaders(*place, file->get(), limit_offset, max_bytes, at_least_one);
+  const std::optional<Run> run = ValidateInPlace(*place, file->get(), limit_offset, max_bytes, at_least_one);
   if (!run.has_value() || run->bytes < kInPlaceBytesMin) return nullptr;
   std::unique_ptr<storage::MappedBytes> mapped = storage::MappedBytes::Map(**file, place->position, run->bytes);
   if (mapped == nullptr || !mapped->InMemory(0, run->bytes)) return nullptr;

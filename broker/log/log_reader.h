@@ -62,8 +62,8 @@ class LogReader {
   Run Validate(const Place& place, std::string_view bytes, int64_t limit_offset) const;
   // A base offset that is too high looks like a gap. Removes the last batch of `run` if the next one overlaps it.
   absl::Status DropFalseGap(const Place& place, const std::shared_ptr<storage::File>& file, Run* run);
-  // As Validate, for batches without gaps that need no checksum. It reads only headers. nullopt: read them whole.
-  std::optional<Run> ValidateHeaders(const Place& place, storage::File* file, int64_t limit_offset, size_t max_bytes,
+  // As Validate, for batches without gaps. Of those that need no checksum it reads only the headers. nullopt: use Read.
+  std::optional<Run> ValidateInPlace(const Place& place, storage::File* file, int64_t limit_offset, size_t max_bytes,
                                      bool at_least_one) const;
   // After an error `out` holds what was read before it.
   absl::Status ReadSegments(int64_t offset, int64_t limit_offset, size_t max_bytes, bool at_least_one,

@@ -79,11 +79,26 @@ TEST_F(PageCacheTest, GivesTheBatchesThatReadGives) {
   EXPECT_EQ(InPlace(0), nullptr) << "too many descriptors would be held";
 }
 
-TEST_F(PageCacheTest, WhatNeedsACheckOrTheDiskIsLeftToRead) {
+TEST_F(PageCacheTest, OlderBatchesAreSentInPlaceOnlyIfTheirChecksumsMatch) {
+  Append(3, 100'000);
+  log_->DistrustPageCache();
+  auto records = InPlace(0);
+  ASSERT_EQ(records != nullptr, Supported());
+  if (records == nullptr) return;
+  EXPECT_TRUE(records->bytes() == Copy(0, 3, 1 << 20));
+  records.reset();
+  ASSERT_TRUE(Segment0()->WriteAt(150'000, "damage").ok());
+  EXPECT_EQ(InPlace(0), nullptr);
+  EXPECT_EQ(InPlace(1), nullptr);
+  EXPECT_NE(InPlace(2), nullptr);
+}
+
+TEST_F(PageCacheTest, WhatIsCorruptOrNeedsTheDiskIsLeftToRead) {
   Append(2, 100'000);
   Open();
   Append(3, 100'000);
-  EXPECT_EQ(InPlace(0), nullptr) << "an earlier process wrote it";
+  ASSERT_TRUE(Segment0()->WriteAt(50'000, "damage").ok());
+  EXPECT_EQ(InPlace(0), nullptr) << "an earlier process wrote it, so it is verified";
   const auto records = InPlace(4);
   ASSERT_EQ(records != nullptr, Supported());
   if (records == nullptr) return;
