@@ -110,8 +110,8 @@ def test_the_copy_never_allows_more_than_the_source(tmp_path):
         wait(lambda: west.faults("east") == {("plain", "denied")}, "a promoted topic that cannot be watched is a fault")
         assert "late writes are not noticed" in west.synod("link", "delete", "east")
         east.synod("topic", "acl", "add", "--topic", "staff", "--deny-principal", "User:*", "--operation", "Write")
-        assert "may not describe these topics at the source: plain" in west.synod(*create, "--attach", "--check", code=1)
-        assert "earlier promotion's fence" in west.synod(*create, "--attach", "--exclude-topics", "plain", "--check", code=1)
+        said = west.synod(*create, "--attach", "--check", code=1)
+        assert "may not describe these topics at the source: plain" in said and "earlier promotion's fence" in said, said
 
         # A broker that no longer offers the feature does not lift a Deny.
         restart(west, "acl.ranges")

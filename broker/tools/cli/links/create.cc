@@ -32,7 +32,7 @@ absl::Status CheckLinkFits(LinkCommand& command, const StoredLink& wanted) {
 }
 
 // A topic that either side hides would not be attached, and would go on taking writes here. The ensemble lists all.
-absl::Status CheckAttachedAreVisible(LinkCommand& command, const cluster::LinkSelection& selection) {
+absl::Status FindHiddenTopics(LinkCommand& command, const cluster::LinkSelection& selection, LinkFindings* found) {
   SYNOD_ASSIGN_OR_RETURN(const auto nodes, command.store.Children(cluster::kTopicsPath));
   std::vector<std::string> selected;
   for (const client::ListEntry& node : nodes) {
@@ -40,7 +40,10 @@ absl::Status CheckAttachedAreVisible(LinkCommand& command, const cluster::LinkSe
   }
   const absl::Status visible = command.CheckTopicsAreVisible(selected);
   if (!absl::IsPermissionDenied(visible)) return visible;
-  return absl::PermissionDeniedError(absl::StrCat(visible.message(), ", or leave them out with --exclude-topics"));
+  found->errors.push_back(absl::StrCat(visible.message(),
+                                       ", or leave them out with --exclude-topics. Hidden topics are not attached, "
+                                       "and stay writable here"));
+  return absl::OkStatus();
 }
 
 // Kafka's protocol does not tell whose offsets are pending, but the names of their znodes do.
@@ -131,8 +134,8 @@ absl::Status CreateLink(LinkCommand& command) {
     if (o.attach) link.topics[name] = AttachedTopic(o.name, name, command.local->metadata().topics.at(name), topic);
   }
   SYNOD_RETURN_IF_ERROR(CheckLinkFits(command, link));
-  if (o.attach) SYNOD_RETURN_IF_ERROR(CheckAttachedAreVisible(command, selection));
   SYNOD_ASSIGN_OR_RETURN(LinkFindings found, CheckNewLink(command, topics));
+  if (o.attach) SYNOD_RETURN_IF_ERROR(FindHiddenTopics(command, selection, &found));
   if (!existing.empty() && o.attach)
     found.notes.push_back("these topics become read-only here: " + SomeNames(existing));
   if (!existing.empty() && !o.attach)
