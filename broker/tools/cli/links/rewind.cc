@@ -16,14 +16,18 @@ namespace {
 namespace cluster = broker::cluster;
 using RewindAction = cluster::RewindPlan::Action;
 
+bool IsGoneAtSource(const LinkCommand& command, const StoredLink::Topic& topic) {
+  const auto& there = command.source->metadata().topics;
+  return !there.contains(topic.name) || topic.IsReplacedBy(IdOfTopic(there.at(topic.name)));
+}
+
 // Says why the others are left out.
 std::vector<std::string> TopicsToRewind(LinkCommand& command, const StoredLink& link,
                                         const std::vector<std::string>& selected) {
-  const auto& there = command.source->metadata().topics;
   std::vector<std::string> topics, excluded, gone;
   for (const std::string& name : selected) {
-    const bool is_gone = !there.contains(name) || link.topics.at(name).IsReplacedBy(IdOfTopic(there.at(name)));
-    (link.topics.at(name).excluded ? excluded : is_gone ? gone : topics).push_back(name);
+    const StoredLink::Topic& topic = link.topics.at(name);
+    (topic.excluded ? excluded : IsGoneAtSource(command, topic) ? gone : topics).push_back(name);
   }
   if (!excluded.empty()) command.Say("note", "these topics are excluded, and stay as they are: " + SomeNames(excluded));
   if (!gone.empty())
@@ -121,6 +125,32 @@ absl::StatusOr<RestoredGroups> GroupsToSetBack(LinkCommand& command, const Store
   return lowered;
 }
 
+// The leaders may be changing, as they do for the permits of an earlier run that was interrupted.
+absl::StatusOr<RewindSurvey> SurveyWhenLeadersServe(LinkCommand& command, const StoredLink& link,
+                                                    const std::vector<std::string>& topics) {
+  const auto overdue = [&command](const std::string& why) {
+    return absl::UnavailableError(absl::StrCat("cannot compare the logs within --wait ",
+                                               absl::FormatDuration(command.options.wait), " (", why,
+                                               "). Nothing was changed; see `synod health` at both sites"));
+  };
+  RewindSurvey survey;
+  bool again = false;
+  const auto obstacle = [&](const Interrupts&) -> absl::StatusOr<std::string> {
+    if (std::exchange(again, true)) {
+      SYNOD_RETURN_IF_ERROR(command.local->Refresh());
+      SYNOD_RETURN_IF_ERROR(command.source->Refresh());
+      for (const std::string& name : topics) {
+        if (IsGoneAtSource(command, link.topics.at(name)))
+          return absl::FailedPreconditionError("the source has just deleted topic " + name + "; run the command again");
+      }
+    }
+    SYNOD_ASSIGN_OR_RETURN(survey, SurveyForRewind(command, link, PartitionsOfTopics(*command.local, topics)));
+    return "";
+  };
+  SYNOD_RETURN_IF_ERROR(WaitUntilClear(command.env, {command.options.wait, overdue}, obstacle));
+  return survey;
+}
+
 // A leader applies its permit before it serves in an epoch from the topic's floor on. Until then a failover would
 // withdraw the permit, and leave some partitions rewound and others not.
 absl::Status AwaitRewoundLeaders(LinkCommand& command, const std::vector<std::string>& topics) {
@@ -177,8 +207,7 @@ absl::Status RewindLink(LinkCommand& command) {
   SYNOD_RETURN_IF_ERROR(command.CheckTopicsAreVisible(included));
   SYNOD_ASSIGN_OR_RETURN(const bool can_copy_again, command.store.HasFeature(cluster::kLinkChangesFeature));
   const std::vector<std::string> topics = TopicsToRewind(command, link, selected);
-  SYNOD_ASSIGN_OR_RETURN(RewindSurvey survey,
-                         SurveyForRewind(command, link, PartitionsOfTopics(*command.local, topics)));
+  SYNOD_ASSIGN_OR_RETURN(RewindSurvey survey, SurveyWhenLeadersServe(command, link, topics));
   std::vector<std::string> unsupported, changed;
   for (auto entry = survey.begin(); entry != survey.end();) {
     const auto& [name, partition] = *entry;
