@@ -26,6 +26,23 @@ int64_t FirstOpenAt(const log::PartitionLog& log, int64_t end) {
   return first < end ? first : -1;
 }
 
+// Whether the log still has records that `synod link rewind` has permitted to remove (C3).
+bool MissedRewind(const log::PartitionLog& log, const cluster::LinkedPartition& permit) {
+  if (permit.restart_epoch.value() > log.rewind_state().restarted_in) return true;
+  if (permit.rewind_offset < 0) return false;
+  const log::EpochEnd diverged = log.EndOfEpoch(permit.rewind_epoch);
+  return diverged.epoch == permit.rewind_epoch && diverged.end_offset > permit.rewind_offset;
+}
+
+// What the leader stores in place of the failover's estimate. The copied records end at `end`.
+cluster::LinkedPartition CopiedUpTo(const log::PartitionLog& log, const cluster::LinkedPartition& stored, int64_t end) {
+  if (MissedRewind(log, stored)) return {};
+  // A log without copied records may have deleted its own too, so its answer only stands in for a missing one.
+  const bool knows = end > log.start_offset() || stored.promoted_at < 0;
+  return {.promoted_at = knows ? std::max(stored.promoted_at, end) : stored.promoted_at,
+          .aborted_from = FirstOpenAt(log, end)};
+}
+
 }  // namespace
 
 RecordCopier::RecordCopier(const LinkContext* context, const replication::Replicas* replicas)
@@ -154,15 +171,12 @@ void RecordCopier::AddCopiedEnds(std::map<TopicId, cluster::LinkedTopic>* change
   replicas_.ForEach([&](const replication::Partition* partition) {
     const cluster::LinkedTopic* const topic = FailedOver(*partition);
     if (topic == nullptr) return;
-    cluster::LinkedPartition state = topic->partition(partition->name().partition);
+    const int32_t index = partition->name().partition;
+    const cluster::LinkedPartition state = topic->partition(index);
     const int64_t end = partition->log()->EndOfEpoch(LeaderEpoch(state.failover_epoch.value() - 1)).end_offset;
     if (end > partition->high_watermark()) return;  // the next leader may have less
-    // A log without copied records may have deleted its own too, so its answer only stands in for a missing one.
-    if (end > partition->log()->start_offset() || state.promoted_at < 0)
-      state.promoted_at = std::max(state.promoted_at, end);
-    state.aborted_from = FirstOpenAt(*partition->log(), end);
-    state.failover_epoch = kNoEpoch;
-    changed->try_emplace(partition->topic_id(), *topic).first->second.partitions[partition->name().partition] = state;
+    changed->try_emplace(partition->topic_id(), *topic).first->second.partitions[index] =
+        CopiedUpTo(*partition->log(), state, end);
   });
 }
 

@@ -3,6 +3,7 @@ import itertools
 import json
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -195,6 +196,54 @@ def test_a_failover_right_after_a_rewind_finds_every_partition_rewound(sites):
     assert east.records("orders") == west.records("orders")
     wait(lambda: east.describe("west")["watched_partitions"] == 2, "the source's ends are compared")
     assert not east.faults("west")
+
+
+def test_a_failover_reports_the_partitions_whose_leader_has_missed_a_rewind(tmp_path):
+    with SynodSite(tmp_path / "east", 21000, 1, QUICK) as east, SynodSite(tmp_path / "west", 22500, 2, QUICK) as west:
+        for site, count in ((east, 2), (west, 5)):
+            site.synod("topic", "create", "orders", "--partitions", 4, "--replication-factor", 1)
+            for partition in "0123":
+                site.produce("orders", range(count), "-p", partition)
+        west.synod("link", "create", "east", "--topics", "orders", "--attach", *west.source_file("east", east.bootstrap()))
+        wait(lambda: len(west.describe("east")["faults"]) == 4, "the logs are compared")
+        west.kill_broker(2, "TERM")
+
+        def states():
+            return [json.loads(west.synod("get", f"/brokers/topics/orders/partitions/{index}/state")) for index in range(4)]
+
+        wait(lambda: sum(state["leader"] == -1 for state in states()) == 2, "two partitions are offline")
+        cut, copied_again = (index for index, state in enumerate(states()) if state["leader"] == -1)
+        # The permits of a rewind that has compared the logs just before the broker stopped.
+        path = "/synod/linked_topics/" + west.synod("ls", "/synod/linked_topics").strip()
+        topic = json.loads(west.synod("get", path))
+        floor = topic["epoch_floor"] = topic["epoch_floor"] + 2000
+        topic["partitions"][cut] = {"partition": cut, "rewind_offset": 0, "rewind_epoch": 0}
+        topic["partitions"][copied_again] = {"partition": copied_again, "restart_epoch": floor}
+        west.synod("set", path, json.dumps(topic))
+        wait(lambda: all(state["leader_epoch"] >= floor for state in states()), "the epochs have reached the floor")
+        west.synod("link", "failover", "east", "--execute")
+        west.start_broker(2)
+        wait(lambda: "failover_epoch" not in west.synod("get", path), "the leader has looked at its logs")
+        assert "promoted_at" not in west.synod("get", path)
+        wait(lambda: west.synod("link", "describe", "east").count("may lack any of its records") == 4, "every partition is reported")
+
+
+def test_a_rewind_waits_for_a_leader_before_it_compares_the_logs(tmp_path):
+    with SynodSite(tmp_path / "east", 21000, 1, QUICK) as east, SynodSite(tmp_path / "west", 22500, 2, QUICK) as west:
+        for site in (east, west):
+            site.synod("topic", "create", "orders", "--partitions", 2, "--replication-factor", 1)
+            for partition in "01":
+                site.produce("orders", [site.bootstrap()], "-p", partition)
+        source = west.source_file("east", east.bootstrap())
+        west.synod("link", "create", "east", "--topics", "orders", "--attach", *source)
+        west.kill_broker(2, "TERM")
+        assert "cannot compare the logs within --wait" in west.synod("link", "rewind", "east", *source, "--wait", "100ms", code=3)
+        with ThreadPoolExecutor() as pool:
+            rewind = pool.submit(west.synod, "link", "rewind", "east", *source, "--execute")
+            west.start_broker(2)
+            rewind.result()
+        west.wait_healthy("east", 2)
+        assert west.records("orders") == east.records("orders")
 
 
 def test_a_failover_does_not_understate_what_only_the_source_has(sites):

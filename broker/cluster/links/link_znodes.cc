@@ -94,7 +94,13 @@ LinkedPartition LinkedTopic::AfterFailover(int32_t index, int64_t end, LeaderEpo
   // The log may have other records than the source, so its end says nothing of what was copied.
   if (now.unconfirmed || awaits_rewind) return {};
   // Below the floor, the log may have records of this epoch from before it was attached.
-  return {.promoted_at = end, .failover_epoch = below_floor ? kNoEpoch : leader_epoch};
+  if (below_floor) return {.promoted_at = end};
+  // The permits no longer act. They stay for the leader, which alone knows whether it has applied them.
+  return {.rewind_epoch = now.rewind_epoch,
+          .rewind_offset = now.rewind_offset,
+          .promoted_at = end,
+          .restart_epoch = now.restart_epoch,
+          .failover_epoch = leader_epoch};
 }
 
 std::string EncodeLink(const Link& link) {
