@@ -361,6 +361,24 @@ def test_a_replica_that_is_added_during_a_verification_is_not_counted(site):
     assert "added meanwhile, and not verified: 2" in printed
 
 
+def test_a_verification_fails_if_all_replicas_of_a_partition_move(site):
+    site.start_ensemble(1)
+    site.start_brokers([1], {"synod.scrub.max.bytes.per.second": 100_000})
+    site.synod("topic", "create", TOPIC, "--partitions", 1, "--replication-factor", 1)
+    site.synod("produce", TOPIC, stdin=("x" * 400_000 + "\n") * 30)
+    site.start_brokers([2])
+    with subprocess.Popen([BIN / "synod", "--servers", site.connect_string(), "topic", "verify", TOPIC],
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as verify:
+        try:
+            assert "MB are still to be read" in verify.stderr.readline()
+            site.synod("broker", "drain", 1)
+            said = verify.communicate()[1]
+        finally:
+            verify.kill()
+    assert verify.returncode == 1
+    assert "the replicas of broker 2 were added meanwhile" in said and "have moved meanwhile" in said
+
+
 def test_a_compacted_replica_is_repaired_without_a_deleted_key(site):
     options = ["cleanup.policy=compact", "segment.bytes=1000", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0.01"]
     start_cluster(site, *(word for option in options for word in ("--config", option)), settings={"log.cleaner.backoff.ms": 100})

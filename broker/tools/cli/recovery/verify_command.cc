@@ -1,5 +1,6 @@
 // topic verify, broker verify (B46).
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -124,6 +125,25 @@ bool PrintVerified(Environment& env, int32_t id, const Verified& verified) {
   return verified.offline_replicas == 0 && !HasRanges(verified, /*gaps=*/true);
 }
 
+// Names the brokers that have received replicas during the run, and were not asked. Returns the exit code.
+int ReportMovedReplicas(Environment& env, const std::string& topic, const kafka::Topic& before, const kafka::Topic& now,
+                        const std::set<int32_t>& asked) {
+  std::set<int32_t> unasked;
+  size_t moved = 0;
+  for (const auto& [index, partition] : now.partitions) {
+    std::ranges::copy_if(partition.replicas, std::inserter(unasked, unasked.end()),
+                         [&](int32_t id) { return !asked.contains(id); });
+    if (!before.partitions.contains(index)) continue;
+    const auto& earlier = before.partitions.at(index).replicas;
+    moved += std::ranges::find_first_of(partition.replicas, earlier) == partition.replicas.end() ? 1 : 0;
+  }
+  for (const int32_t id : unasked)
+    env.Notice(absl::StrCat("the replicas of broker ", id, " were added meanwhile, and not verified"));
+  if (moved == 0) return kExitOk;
+  return env.Refuse(absl::StrCat("all replicas of ", Counted(moved, "partition"), " of topic ", topic,
+                                 " have moved meanwhile; run the command again"));
+}
+
 int Verify(Environment& env, const std::optional<std::string>& topic, int32_t broker_id) {
   const BrokerAccess access = ConnectToBrokers(env);
   if (access.brokers == nullptr) return access.code;
@@ -140,14 +160,15 @@ int Verify(Environment& env, const std::optional<std::string>& topic, int32_t br
   const Interrupts interrupts;
   const auto results = AwaitVerification(env, *access.brokers, ids, topic);
   if (interrupts.interrupted()) return env.Interrupted();
+  int code = kExitOk;
   // Brokers report no damage in a topic that was deleted meanwhile.
   if (topic.has_value()) {
     const absl::StatusOr<kafka::Topic> now = access.brokers->Topic(*topic);
     if (absl::IsNotFound(now.status())) return FailBrokers(env, now.status(), *topic);
     if (now.ok() && now->id != found->id)
       return env.Refuse("topic " + *topic + " was deleted and created again meanwhile; run the command again");
+    if (now.ok()) code = ReportMovedReplicas(env, *topic, *found, *now, ids);
   }
-  int code = kExitOk;
   bool intact = true;
   for (const auto& [id, result] : results) {
     if (result.ok()) intact &= PrintVerified(env, id, *result);
