@@ -34,13 +34,17 @@ bool MissedRewind(const log::PartitionLog& log, const cluster::LinkedPartition& 
   return diverged.epoch == permit.rewind_epoch && diverged.end_offset > permit.rewind_offset;
 }
 
-// What the leader stores in place of the failover's estimate. The copied records end at `end`.
-cluster::LinkedPartition CopiedUpTo(const log::PartitionLog& log, const cluster::LinkedPartition& stored, int64_t end) {
+// What the leader stores in place of the failover's estimate.
+cluster::LinkedPartition CopiedUpTo(const log::PartitionLog& log, const cluster::LinkedPartition& stored,
+                                    log::EpochEnd copied) {
   if (MissedRewind(log, stored)) return {};
+  const int64_t end = copied.end_offset;
   // A log without copied records may have deleted its own too, so its answer only stands in for a missing one.
-  const bool knows = end > log.start_offset() || stored.promoted_at < 0;
-  return {.promoted_at = knows ? std::max(stored.promoted_at, end) : stored.promoted_at,
-          .aborted_from = FirstOpenAt(log, end)};
+  const bool has_copied = end > log.start_offset();
+  return {.promoted_at = has_copied || stored.promoted_at < 0 ? std::max(stored.promoted_at, end) : stored.promoted_at,
+          .aborted_from = FirstOpenAt(log, end),
+          .promoted_epoch = stored.failover_epoch,
+          .copied_epoch = has_copied ? copied.epoch : kNoEpoch};
 }
 
 }  // namespace
@@ -173,10 +177,10 @@ void RecordCopier::AddCopiedEnds(std::map<TopicId, cluster::LinkedTopic>* change
     if (topic == nullptr) return;
     const int32_t index = partition->name().partition;
     const cluster::LinkedPartition state = topic->partition(index);
-    const int64_t end = partition->log()->EndOfEpoch(LeaderEpoch(state.failover_epoch.value() - 1)).end_offset;
-    if (end > partition->high_watermark()) return;  // the next leader may have less
+    const log::EpochEnd copied = partition->log()->EndOfEpoch(LeaderEpoch(state.failover_epoch.value() - 1));
+    if (copied.end_offset > partition->high_watermark()) return;  // the next leader may have less
     changed->try_emplace(partition->topic_id(), *topic).first->second.partitions[index] =
-        CopiedUpTo(*partition->log(), state, end);
+        CopiedUpTo(*partition->log(), state, copied);
   });
 }
 

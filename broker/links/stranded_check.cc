@@ -8,30 +8,35 @@
 #include "coordinator/base/check.h"
 
 namespace synod::broker::links {
-namespace {
 
-// Empty if the source has nothing that the copy lacks. `record` is null for a topic that was never copied.
-std::string StrandedRecords(const cluster::LinkedTopic* record, int32_t partition, int64_t end) {
+std::string StrandedCheck::StrandedRecords(const cluster::LinkedTopic* record, const TopicPartition& name,
+                                           const End& end) const {
   const cluster::LinkedPartition stored =
-      record == nullptr ? cluster::LinkedPartition{.promoted_at = 0} : record->partition(partition);
-  const int64_t from = stored.promoted_at;
-  if (end == 0 || end == from) return "";
-  if (from < 0)
-    return absl::StrCat("the source ends at offset ", end,
-                        ", and the copy may lack any of its records, because at the promotion the partition was "
-                        "offline, missing, diverged or not yet compared");
-  if (end > from) {
+      record == nullptr ? cluster::LinkedPartition{.promoted_at = 0} : record->partition(name.partition);
+  if (end.offset == 0) return "";
+  const auto may_lack_any = [&end](const char* why) {
+    return absl::StrCat("the source ends at offset ", end.offset,
+                        ", and the copy may lack any of its records, because ", why);
+  };
+  if (stored.promoted_at < 0)
+    return may_lack_any("at the promotion the partition was offline, missing, diverged or not yet compared");
+  const cluster::PartitionInfo* const here = context_.image->partition(name);
+  if (stored.promoted_epoch != kNoEpoch && here != nullptr && here->state.has_value() &&
+      here->state->unclean_epoch > stored.promoted_epoch)
+    return may_lack_any("the partition has had an unclean election here since the promotion");
+  const int64_t from = std::min(stored.promoted_at, end.of_copied_epoch);
+  if (end.offset > from) {
     const std::string aborted = absl::StrCat(", and may have committed transactions from offset ", stored.aborted_from,
                                              " that the failover has aborted here");
-    return absl::StrCat("the source has offsets ", from, " to ", end - 1,
-                        ", which were not copied before the promotion", stored.aborted_from < 0 ? "" : aborted);
+    return absl::StrCat("the source has offsets ", from, " to ", end.offset - 1,
+                        ", which were not copied before the promotion",
+                        from < stored.promoted_at ? " (it has lost records, and used their offsets again)" : "",
+                        stored.aborted_from < 0 ? "" : aborted);
   }
-  if (!record->source_id.empty()) return "";
-  return absl::StrCat("the source ends at offset ", end, ", below the promotion at ", from,
+  if (end.offset == stored.promoted_at || !record->source_id.empty()) return "";
+  return absl::StrCat("the source ends at offset ", end.offset, ", below the promotion at ", stored.promoted_at,
                       "; it has no topic ids, so this may be a new topic of the same name");
 }
-
-}  // namespace
 
 void StrandedCheck::AddTo(cluster::LinkReport* report) const {
   Duty::AddTo(report);
@@ -48,7 +53,7 @@ void StrandedCheck::RunPaused() {
   for (const auto& [name, end] : source_ends_) {
     const cluster::LinkedTopic* const record = RecordOf(records, name.topic, end.source_id);
     if (!IsWatched(record, name.topic)) continue;
-    if (std::string detail = StrandedRecords(record, name.partition, end.offset); !detail.empty())
+    if (std::string detail = StrandedRecords(record, name, end); !detail.empty())
       AddFault({cluster::kLinkStranded, std::move(detail)}, name.topic, name.partition);
   }
 }
@@ -134,11 +139,43 @@ void StrandedCheck::ReadEnds(const SourceTopics& topics) {
                             if (!response.ok()) return;
                             for (const auto& [name, end] : OffsetsIn(*response)) {
                               if (!ids->contains(name)) continue;
-                              source_ends_[name] = {ids->at(name), end};
+                              source_ends_[name].source_id = ids->at(name);
+                              source_ends_[name].offset = end;
                               ++answers_;
                             }
                           }));
   }
+  ReadEndsOfCopiedEpochs(records, topics);
+}
+
+// A source that returns from a disaster may have lost records that were copied, and then puts new ones at their
+// offsets.
+void StrandedCheck::ReadEndsOfCopiedEpochs(const Records& records, const SourceTopics& topics) {
+  std::map<BrokerId, protocol::OffsetForLeaderEpochRequest> requests;
+  for (const auto& [name, source] : topics) {
+    const cluster::LinkedTopic* const record = RecordOf(records, name, source.id);
+    if (record == nullptr || !IsWatched(record, name)) continue;
+    for (int32_t i = 0; i < std::ssize(source.partitions); ++i) {
+      const SourceLeader& leader = source.partitions[i];
+      const LeaderEpoch copied = record->partition(i).copied_epoch;
+      if (leader.broker == kNoBroker || copied == kNoEpoch || leader.epoch <= copied) continue;
+      protocol::OffsetForLeaderEpochRequest& request = requests[leader.broker];
+      request.replica_id = -1;
+      if (request.topics.empty() || request.topics.back().topic != name) request.topics.push_back({name});
+      request.topics.back().partitions.push_back({i, leader.epoch.value(), copied.value()});
+    }
+  }
+  const auto take = [this](const absl::StatusOr<protocol::OffsetForLeaderEpochResponse>& response, ReceiveBuffer*) {
+    if (!response.ok()) return;
+    for (const auto& topic : response->topics) {
+      for (const auto& answer : topic.partitions) {
+        const auto known = source_ends_.find({topic.topic, answer.partition});
+        if (known != source_ends_.end() && answer.error_code == 0 && answer.end_offset >= 0)
+          known->second.of_copied_epoch = answer.end_offset;
+      }
+    }
+  };
+  for (auto& [broker, request] : requests) context_.source->Call(broker, std::move(request), Then(take));
 }
 
 void StrandedCheck::CheckInvariants() const {

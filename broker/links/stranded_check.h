@@ -22,6 +22,7 @@ class StrandedCheck final : public Duty {
   struct End {
     TopicId source_id;
     int64_t offset = 0;
+    int64_t of_copied_epoch = INT64_MAX;  // see LinkedPartition::copied_epoch
   };
 
   void Run() override;
@@ -32,7 +33,10 @@ class StrandedCheck final : public Duty {
   // The one that answers for the source's topic: one that follows it, or else this link's. Null: it was never copied.
   const cluster::LinkedTopic* RecordOf(const Records& records, const std::string& name, const TopicId& source_id) const;
   bool IsWatched(const cluster::LinkedTopic* record, const std::string& name) const;
+  // Empty if the source has nothing that the copy lacks. `record` is null for a topic that was never copied.
+  std::string StrandedRecords(const cluster::LinkedTopic* record, const TopicPartition& name, const End& end) const;
   void ReadEnds(const SourceTopics& topics);
+  void ReadEndsOfCopiedEpochs(const Records& records, const SourceTopics& topics);
   void FindHidden(const SourceTopics& listed);
 
   std::map<TopicPartition, End> source_ends_;  // the last that were seen

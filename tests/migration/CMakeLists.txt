@@ -1,5 +1,5 @@
 # Moves from real ZooKeeper servers and back, and links from Apache Kafka and between clusters.
-set(with_brokers link link_change link_reverse link_promote link_kafka link_versions link_acls link_slow link_offsets link_return)
+set(with_brokers link link_change link_reverse link_promote link_kafka link_versions link_acls link_slow link_offsets link_return link_stranded)
 set(link_options INPUTS scripts/cluster.sh broker/protocol/messages.txt)
 set(link_change_options ${link_options})
 set(link_acls_options ${link_options})
@@ -10,4 +10,5 @@ set(link_kafka_options PROGRAMS kafka_driver ${link_options} tests/bench/apache_
 set(link_reverse_options ${link_options})
 set(link_slow_options ${link_options})
 set(link_return_options ${link_options})
+set(link_stranded_options ${link_options})
 synod_script_folder(COST 40 LABELS asan_long INPUTS proto tests/interop/curator)

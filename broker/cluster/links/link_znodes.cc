@@ -1,6 +1,7 @@
 #include "broker/cluster/links/link_znodes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 #include "broker/cluster/links/link_rules.h"
@@ -43,6 +44,8 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
   if (partition.promoted_at >= 0) json["promoted_at"] = partition.promoted_at;
   if (partition.restart_epoch != kNoEpoch) json["restart_epoch"] = partition.restart_epoch.value();
   if (partition.failover_epoch != kNoEpoch) json["failover_epoch"] = partition.failover_epoch.value();
+  if (partition.promoted_epoch != kNoEpoch) json["promoted_epoch"] = partition.promoted_epoch.value();
+  if (partition.copied_epoch != kNoEpoch) json["copied_epoch"] = partition.copied_epoch.value();
   if (partition.aborted_from >= 0) json["aborted_from"] = partition.aborted_from;
   if (partition.rewind_offset >= 0) {
     json["rewind_offset"] = partition.rewind_offset;
@@ -53,7 +56,7 @@ Json EncodeLinkedPartition(int32_t index, const LinkedPartition& partition) {
 
 absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   if (!json.is_object()) return Wrong("a partition is not an object");
-  int32_t index = 0, epoch = -1, restart_epoch = -1, failover_epoch = -1;
+  int32_t index = 0;
   SYNOD_RETURN_IF_ERROR(ReadNumber(json, "partition", &index));
   LinkedPartition& partition = topic->partitions[index];
   const auto optional = [&json](const char* name, auto* out) {
@@ -63,12 +66,15 @@ absl::Status ReadLinkedPartition(const Parsed& json, LinkedTopic* topic) {
   SYNOD_RETURN_IF_ERROR(optional("promoted_at", &partition.promoted_at));
   SYNOD_RETURN_IF_ERROR(optional("aborted_from", &partition.aborted_from));
   SYNOD_RETURN_IF_ERROR(optional("rewind_offset", &partition.rewind_offset));
-  SYNOD_RETURN_IF_ERROR(optional("rewind_epoch", &epoch));
-  SYNOD_RETURN_IF_ERROR(optional("restart_epoch", &restart_epoch));
-  SYNOD_RETURN_IF_ERROR(optional("failover_epoch", &failover_epoch));
-  partition.failover_epoch = LeaderEpoch(failover_epoch);
-  partition.rewind_epoch = LeaderEpoch(epoch);
-  partition.restart_epoch = LeaderEpoch(restart_epoch);
+  for (const auto& [name, member] : {std::pair("rewind_epoch", &partition.rewind_epoch),
+                                     {"restart_epoch", &partition.restart_epoch},
+                                     {"failover_epoch", &partition.failover_epoch},
+                                     {"promoted_epoch", &partition.promoted_epoch},
+                                     {"copied_epoch", &partition.copied_epoch}}) {
+    int32_t epoch = kNoEpoch.value();
+    SYNOD_RETURN_IF_ERROR(optional(name, &epoch));
+    *member = LeaderEpoch(epoch);
+  }
   // Otherwise every election would empty the log again.
   if (partition.restart_epoch > topic->epoch_floor) return Wrong("\"restart_epoch\" is above \"epoch_floor\"");
   partition.unconfirmed = HasFlag(json, "unconfirmed");
@@ -94,7 +100,7 @@ LinkedPartition LinkedTopic::AfterFailover(int32_t index, int64_t end, LeaderEpo
   // The log may have other records than the source, so its end says nothing of what was copied.
   if (now.unconfirmed || awaits_rewind) return {};
   // Below the floor, the log may have records of this epoch from before it was attached.
-  if (below_floor) return {.promoted_at = end};
+  if (below_floor) return {.promoted_at = end, .promoted_epoch = leader_epoch};
   // The permits no longer act. They stay for the leader, which alone knows whether it has applied them.
   return {.rewind_epoch = now.rewind_epoch,
           .rewind_offset = now.rewind_offset,

@@ -48,6 +48,9 @@ struct LinkedPartition {
   // this leader epoch or a later one.
   LeaderEpoch failover_epoch = kNoEpoch;
   int64_t aborted_from = -1;  // the first offset of a copied transaction that the failover has aborted
+  // `promoted_at` holds until either site loses records. An unclean election here begins an epoch after the first of
+  // these. The second is that of the last copied batch, which then ends earlier at the source.
+  LeaderEpoch promoted_epoch = kNoEpoch, copied_epoch = kNoEpoch;
   bool operator==(const LinkedPartition&) const = default;
 };
 

@@ -144,7 +144,10 @@ absl::Status FailOverLink(LinkCommand& command) {
   WarnOfUnreportedLag(command, link);
   if (link.report.topics_cut) command.Say("warning", "more topics lag than the brokers list");
   if (link.link.paused)
-    command.Say("warning", "the link is paused, so the topics lack all that the source got since then");
+    command.Say("warning", absl::StrCat("the link is paused, so the topics lack all that the source got since then",
+                                        command.options.topics.empty()
+                                            ? ""
+                                            : ". It reports stranded records only after `synod link resume`"));
   SYNOD_RETURN_IF_ERROR(CheckProducerIds(command, partitions));
   // A failover must work while brokers are down here too.
   for (const PartitionProducer& producer :

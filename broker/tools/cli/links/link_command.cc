@@ -297,7 +297,7 @@ void AddLink(CLI::App& app, Environment& env, Run& run) {
   failover->add_flag("-f,--force", o->force, "Also stale topics, which may hold deleted keys");
   CLI::App* rewind = add("rewind", kLinkAll, &RewindLink,
                          "Repair diverged and stale partitions: cut what the source lacks, or copy them again");
-  AddTimeOption(rewind, "--wait", &o->wait, "Stop waiting for the leaders after this time");
+  AddTimeOption(rewind, "--wait", &o->wait, "Wait this long for leaders to compare the logs, and to cut them");
   CLI::App* unfence =
       add("unfence", kLinkWrites | kLinkSource, &UnfenceLink, "Remove the fence that promote has set at the source");
   unfence->add_flag("-f,--force", o->force, "Also for topics that are writable here");

@@ -61,8 +61,9 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
     for (const TopicPartition& name : PartitionsOfTopics(*command.local, {topic->name})) {
       const int64_t end = ends.contains(name) ? ends.at(name) : -1;
       const broker::LeaderEpoch epoch(command.local->metadata().Find(name)->leader_epoch);
-      partitions[name.partition] = loss.has_value() ? topic->AfterFailover(name.partition, end, epoch)
-                                                    : cluster::LinkedPartition{.promoted_at = end};
+      partitions[name.partition] = loss.has_value()
+                                       ? topic->AfterFailover(name.partition, end, epoch)
+                                       : cluster::LinkedPartition{.promoted_at = end, .promoted_epoch = epoch};
     }
     topic->partitions = std::move(partitions);
     if (topic->since_ms > 0) return absl::OkStatus();
@@ -80,8 +81,11 @@ absl::Status MakeWritable(LinkCommand& command, const std::vector<std::string>& 
     return absl::OkStatus();
   };
   const bool whole = command.options.topics.empty();
-  SYNOD_RETURN_IF_ERROR(command.store.Change(command.options.name, topics, promote,
-                                             [whole](cluster::Link* link) { link->ended |= whole; }));
+  const auto end_link = [whole](cluster::Link* link) {
+    // Nothing is left to copy, and a paused link would not look for stranded records.
+    if (whole && !std::exchange(link->ended, true)) link->paused = false;
+  };
+  SYNOD_RETURN_IF_ERROR(command.store.Change(command.options.name, topics, promote, end_link));
   command.Say("done",
               topics.empty() ? "No topic is left to promote." : "Now writable here: " + SomeNames(topics) + ".");
   WarnOfCopiedFences(command, topics);
