@@ -82,8 +82,13 @@ const PartitionInfo* ClusterImage::partition(const TopicPartition& partition) co
   return there ? &known->partitions[partition.partition] : nullptr;
 }
 
-std::optional<LeaderEpoch> ClusterImage::unassigned_in(const TopicPartition& partition) const {
-  return parts_->unassigned.Of(partition);
+std::optional<LeaderEpoch> ClusterImage::unassigned_in(const TopicPartition& name) const {
+  if (const PartitionInfo* const info = partition(name); info != nullptr && info->state.has_value()) {
+    const auto& epochs = topic(name.topic)->unassigned_epochs;
+    const auto stored = epochs.find(name.partition);
+    if (stored != epochs.end() && stored->second == info->state->leader_epoch) return stored->second;
+  }
+  return parts_->unassigned.Of(name);
 }
 const ControllerInfo& ClusterImage::controller() const { return parts_->controller; }
 const GroupSlot& ClusterImage::group_slot(int32_t slot) const {

@@ -178,6 +178,8 @@ struct TopicInfo {
     auto after = first_epochs.upper_bound(partition);
     return after == first_epochs.begin() ? LeaderEpoch(0) : (--after)->second;
   }
+  // By partition: the leader epoch in which a cancelled or replaced reassignment last took a replica from it (B21).
+  std::map<int32_t, LeaderEpoch> unassigned_epochs = {};
   bool operator==(const TopicInfo&) const = default;
 };
 
@@ -306,9 +308,9 @@ class ClusterImage {
   // It is there, and its znode does not parse: nothing is to be concluded from what topic() says.
   bool unreadable(const std::string& topic) const;
   const PartitionInfo* partition(const TopicPartition& partition) const;
-  // The present leader epoch, if a replica was unassigned in it (B21). Every broker notes this, because any of them may
-  // be the next controller.
-  std::optional<LeaderEpoch> unassigned_in(const TopicPartition& partition) const;
+  // The present leader epoch, if a replica was unassigned in it (B21). Release 0.5 and manual edits do not store that
+  // in the assignment, so every broker also notes what it sees.
+  std::optional<LeaderEpoch> unassigned_in(const TopicPartition& name) const;
   const ControllerInfo& controller() const;
   const GroupSlot& group_slot(int32_t slot) const;  // 0 .. kGroupSlots - 1
   // Overrides as text. Of a topic; of a broker ("1") or all of them ("<default>").

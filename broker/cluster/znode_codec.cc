@@ -33,9 +33,9 @@ absl::Status ReadMoves(const Parsed& topic, const char* member, std::vector<Brok
 }
 
 // A topic works without them, so an invalid entry is ignored.
-std::map<int32_t, LeaderEpoch> ReadFirstEpochs(const Parsed& json) {
+std::map<int32_t, LeaderEpoch> ReadEpochs(const Parsed& json, const char* name) {
   std::map<int32_t, LeaderEpoch> epochs;
-  const Parsed* const list = Member(json, "first_epochs");
+  const Parsed* const list = Member(json, name);
   if (list == nullptr || !list->is_array()) return epochs;
   for (const Parsed& pair : *list) {
     int32_t partition = 0, epoch = 0;
@@ -48,7 +48,8 @@ std::map<int32_t, LeaderEpoch> ReadFirstEpochs(const Parsed& json) {
 absl::StatusOr<TopicInfo> ReadAssignment(const Parsed& json, const TopicId& id) {
   TopicInfo topic;
   topic.id = id;
-  topic.first_epochs = ReadFirstEpochs(json);
+  topic.first_epochs = ReadEpochs(json, "first_epochs");
+  topic.unassigned_epochs = ReadEpochs(json, "unassigned_epochs");
   const Parsed* partitions = Member(json, "partitions");
   if (partitions == nullptr || !partitions->is_object() || partitions->empty())
     return Wrong("\"partitions\" is missing or invalid");
@@ -165,6 +166,8 @@ std::string EncodeTopic(const TopicInfo& topic) {
                {"removing_replicas", std::move(removing)}};
   for (const auto& [partition, epoch] : topic.first_epochs)
     json["first_epochs"].push_back(Json::array({partition, epoch.value()}));
+  for (const auto& [partition, epoch] : topic.unassigned_epochs)
+    json["unassigned_epochs"].push_back(Json::array({partition, epoch.value()}));
   return Text(json);
 }
 
@@ -185,7 +188,9 @@ absl::StatusOr<TopicInfo> DecodeAssignment(std::string_view data) {
 std::string ReplaceAssignment(std::string_view data, const TopicInfo& topic) {
   Parsed json = ParseObject(data).value_or(Parsed::object());
   Parsed encoded = *ParseObject(EncodeTopic(topic));
-  for (const char* name : {"partitions", "adding_replicas", "removing_replicas"}) json[name] = std::move(encoded[name]);
+  for (const char* name : {"partitions", "adding_replicas", "removing_replicas", "unassigned_epochs"}) {
+    if (encoded.contains(name)) json[name] = std::move(encoded[name]);
+  }
   return json.dump(-1, ' ', false, Parsed::error_handler_t::replace);
 }
 

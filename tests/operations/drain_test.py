@@ -169,7 +169,9 @@ def rebalance_stalls_is_cancelled_and_fills_a_new_broker(site, cluster):
     before = cluster.topic()["partitions"]
     stalled = site.synod("topic", "rebalance", *CRAWL, "--stall-timeout", "2s", code=1).stderr
     check("broker 3 is" in stalled and "is not catching up" in stalled, stalled)
+    moving = sorted(map(int, cluster.topic()["adding_replicas"]))
     site.synod("topic", "rebalance", "--cancel")
+    equal([partition for partition, _ in cluster.topic()["unassigned_epochs"]], moving, "the partitions that need a new leader epoch")
     equal({p: set(replicas) for p, replicas in cluster.topic()["partitions"].items()}, {p: set(replicas) for p, replicas in before.items()})
     equal(cluster.throttles(), {})
 

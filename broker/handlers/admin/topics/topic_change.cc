@@ -14,6 +14,15 @@ namespace {
 
 constexpr absl::Duration kImageLag = absl::Seconds(1);
 
+// The controller that must begin the next leader epoch may not be running yet (B21).
+void NoteUnassigned(const cluster::TopicInfo& before, cluster::TopicInfo* after) {
+  for (int32_t i = 0; i < std::ssize(before.partitions); ++i) {
+    const cluster::PartitionInfo& partition = before.partitions[i];
+    if (partition.state.has_value() && after->partitions[i].Unassigns(partition))
+      after->unassigned_epochs[i] = partition.state->leader_epoch;
+  }
+}
+
 // One ChangeTopic, until it is answered.
 struct Change : std::enable_shared_from_this<Change> {
   AdminParts parts;
@@ -34,6 +43,7 @@ struct Change : std::enable_shared_from_this<Change> {
     cluster::TopicInfo topic = *there;
     if (EntryResult refused = edit(&topic); !refused.ok()) return done(std::move(refused));
     if (topic == *there) return done({});
+    NoteUnassigned(*there, &topic);
     version = there->version;
     floor_version = parts.image->epoch_floor_version();
     sent = cluster::EncodeTopic(topic);

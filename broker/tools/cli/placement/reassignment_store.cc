@@ -350,7 +350,10 @@ absl::Status ReassignmentStore::Reassign(const ClusterLayout& layout, const Lead
       const PartitionReplicas& partition = layout.partitions.at(name);
       if (partition.moving())
         compares.push_back(ZnodeUnchanged(cluster::PartitionStatePath(name), states.at(name).mzxid));
-      assignment.partitions[name.partition] = StoredReplicas(partition.ReassignedTo(replicas));
+      const cluster::PartitionInfo next = StoredReplicas(partition.ReassignedTo(replicas));
+      if (next.Unassigns(StoredReplicas(partition)) && states.at(name).mzxid != 0)
+        assignment.unassigned_epochs[name.partition] = states.at(name).stored.leader_epoch;
+      assignment.partitions[name.partition] = next;
     }
     const std::string data = cluster::ReplaceAssignment(znode.data, assignment);
     SYNOD_RETURN_IF_ERROR(Commit(std::move(compares), {client::Operation::Set(path, data)}, path));

@@ -65,6 +65,26 @@ TEST_F(ReassignmentTest, AMoveCanBeChangedAndCancelled) {
   EXPECT_TRUE(List().empty());
 }
 
+TEST_F(ReassignmentTest, B21ABrokerThatStartsLaterKnowsThatACancelledMoveNeedsANewEpoch) {
+  cluster::PartitionState state;
+  state.leader = BrokerId(1);
+  state.isr = Ids({1, 2});
+  const auto begin_epoch = [&](int32_t epoch) {
+    state.leader_epoch = LeaderEpoch(epoch);
+    Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state));
+    Settle();
+  };
+  begin_epoch(7);
+  ASSERT_EQ(Move(0, {{3, 1}}), ErrorCode::kNone);
+  EXPECT_EQ(broker().image.unassigned_in({"t", 0}), std::nullopt);
+  ASSERT_EQ(Move(0, std::nullopt), ErrorCode::kNone);
+  const AdminBroker later(&ensemble_, &loop_, BrokerId(4));
+  Settle();
+  EXPECT_EQ(later.image.unassigned_in({"t", 0}), LeaderEpoch(7));
+  begin_epoch(8);
+  EXPECT_EQ(later.image.unassigned_in({"t", 0}), std::nullopt);
+}
+
 TEST_F(ReassignmentTest, B21AMoveIsNeitherCancelledNorReplacedWhileOnlyItsNewReplicaIsInSync) {
   ASSERT_EQ(Move(0, {{3, 1}}), ErrorCode::kNone);
   const auto set_in_sync = [this](const std::vector<int32_t>& ids) {
