@@ -13,7 +13,8 @@ namespace synod::broker::replication {
 
 bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in_force) {
   in_force_ = feature_in_force;
-  agreed_ = {};
+  // The first value may include a deletion that this replica has missed, without saying that it was one.
+  const bool is_first = std::exchange(agreed_, {}).epoch == kNoEpoch;
   const std::optional<int64_t> erased =
       std::exchange(has_had_state_, true) ? std::nullopt : log().start_without_checkpoint();
   // An image that is behind this replica may show the start from before a rewind.
@@ -25,7 +26,7 @@ bool ReplicaStart::OnState(const cluster::PartitionState& state, bool feature_in
     return false;
   }
   if (!pending()) return true;
-  const bool at_once = state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
+  const bool at_once = is_first || state.leader_epoch != partition_.epoch() || offset() > log().end_offset() ||
                        agreed_.start.deleted > std::min(log().stored_start().start.deleted, log().start_offset()) ||
                        partition_.directory()->image().links().Following(partition_.topic_id()) != nullptr;
   return !at_once || Apply();

@@ -176,6 +176,22 @@ TEST_F(AgreedStartTest, ALeaderAloneKeepsADeletionFromBeforeTheFeature) {
   EXPECT_EQ(Starts(), (std::vector<int64_t>{5, 5, 5}));
 }
 
+// In a topic with retention, the first value does not tell a deletion from expiry.
+TEST_F(AgreedStartTest, AReplicaAppliesItsFirstValueBeforeItServes) {
+  Create(/*retention_ms=*/3'600'000);
+  cluster_.Crash(3, sim::CrashKind::kKeepAll);
+  cluster_.Run(absl::Seconds(4));
+  ASSERT_EQ(Delete(5), ErrorCode::kNone);
+  for (const int32_t id : {1, 2}) cluster_.Crash(id, sim::CrashKind::kKeepAll);
+  Enable();
+  for (const int32_t id : {1, 2, 3}) cluster_.Start(id);
+  ASSERT_TRUE(cluster_.RunUntil([&] {
+    const Partition* const replica = cluster_.Replica(3);
+    return replica != nullptr && replica->follower().IsReadable();
+  }));
+  EXPECT_EQ(cluster_.Replica(3)->log()->start_offset(), 5);
+}
+
 // A link or a backup that is behind would not report the records as lost.
 TEST_F(AgreedStartTest, ExpiryFromBeforeTheFeatureIsNoRequestedDeletion) {
   Create(/*retention_ms=*/3000);
