@@ -79,6 +79,13 @@ class JsonReader {
   bool ok_ = true;
 };
 
+JsonReader::Value WithoutFor(const RecoveryStatus& status) {
+  JsonReader::Value lines = JsonReader::Value::array();
+  for (const auto& [broker, partitions] : status.without_for)
+    lines.push_back(JsonReader::Value::array({broker.value(), partitions}));
+  return lines;
+}
+
 }  // namespace
 
 Cleanup CleanupOf(const TopicSettings& settings) {
@@ -178,8 +185,10 @@ std::string EncodeRecoveryStatus(const RecoveryStatus& status) {
     lines.push_back(
         absl::StrCat("[", cause.first.value(), ",\"", cause.second, "\",[", absl::StrJoin(partitions, ","), "]]"));
   }
-  return absl::StrCat(R"({"version":1,"history":)", status.history, R"(,"waiting":[)", absl::StrJoin(lines, ","),
-                      R"(],"without":)", ToString(status.without), "}");
+  std::string text = absl::StrCat(R"({"version":1,"history":)", status.history, R"(,"waiting":[)",
+                                  absl::StrJoin(lines, ","), R"(],"without":)", ToString(status.without));
+  if (!status.without_for.empty()) absl::StrAppend(&text, R"(,"without_for":)", WithoutFor(status).dump());
+  return text + '}';
 }
 
 absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data) {
@@ -192,19 +201,29 @@ absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data) {
         status.waiting[{BrokerId(in.Int32(in.At(line, 0), 0)), in.String(in.At(line, 1))}];
     for (const JsonReader::Value& index : in.Array(in.At(line, 2))) partitions.push_back(in.Int32(index, 0));
   }
+  for (const JsonReader::Value& line : in.Array(in.OptionalList("without_for"))) {
+    std::set<int32_t>& partitions = status.without_for[BrokerId(in.Int32(in.At(line, 0), 0))];
+    for (const JsonReader::Value& index : in.Array(in.At(line, 1))) partitions.insert(in.Int32(index, 0));
+  }
   if (!in.ok()) return absl::InvalidArgumentError("the data is not a recovery status");
   return status;
 }
 
 absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers) {
-  const absl::StatusOr<RecoveryStatus> status = DecodeRecoveryStatus(data);
+  absl::StatusOr<RecoveryStatus> status = DecodeRecoveryStatus(data);
   if (!status.ok()) return status.status();
-  std::vector<BrokerId> without = status->without;
   for (const int32_t broker : brokers) {
-    if (!Contains(without, BrokerId(broker))) without.emplace_back(broker);
+    if (Contains(status->without, BrokerId(broker))) continue;
+    status->without.emplace_back(broker);
+    status->without_for[BrokerId(broker)] = {};
+  }
+  for (const auto& [cause, partitions] : status->waiting) {
+    if (std::ranges::contains(brokers, cause.first.value()))
+      status->without_for[cause.first].insert(partitions.begin(), partitions.end());
   }
   JsonReader::Value json = JsonReader(data).root();
-  json["without"] = Numbers(without);
+  json["without"] = Numbers(status->without);
+  json["without_for"] = WithoutFor(*status);
   return json.dump(-1, ' ', false, JsonReader::Value::error_handler_t::replace);
 }
 

@@ -23,7 +23,7 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data);
 
 std::string EncodeRecoveryStatus(const RecoveryStatus& status);
 absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data);
-// Adds to `without`, and keeps all other members of `data`, also unknown ones.
+// Adds to `without` and `without_for`, and keeps all other members of `data`, also unknown ones.
 absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers);
 
 }  // namespace synod::broker::cluster

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -87,6 +88,8 @@ struct RecoveryStatus {
   std::map<std::pair<BrokerId, std::string>, std::vector<int32_t>> waiting;  // partitions, by broker and reason
   std::vector<BrokerId> without;
   int32_t version = -1;  // of the znode
+  // The partitions that waited for a broker of `without` when the operator named it. No entry: all (release 0.5).
+  std::map<BrokerId, std::set<int32_t>> without_for = {};
   bool operator==(const RecoveryStatus&) const = default;
 };
 

@@ -185,7 +185,7 @@ bool PartitionStates::Compare(const TopicPartition& name, const ElectionRules& r
   const ReplicaReports reports = ReportsOn(*image_, name);
   const TimedWait* const wait = WaitOf(name);
   const std::optional<Comparison> comparison =
-      CompareLogs(partition, reports, image_->brokers(), GivenUpFor(*image_, name.topic), unclean,
+      CompareLogs(partition, reports, image_->brokers(), GivenUpFor(*image_, name), unclean,
                   wait != nullptr && wait->over ? Absence::kWaitIsOver : AbsenceUnder(*options_));
   if (!comparison.has_value()) return false;
   decision->awaits_reports = rules.requested && comparison->awaits_reports;

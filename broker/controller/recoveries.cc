@@ -92,6 +92,10 @@ Recoveries::Step Recoveries::Plan(const std::string& name) const {
   const bool compares = usable && AddComparisons(name, *topic, &status, &left_out);
   // Giving up on a broker must not outlast the waits that it ended.
   if (!recovers) std::erase_if(status.without, [&left_out](BrokerId id) { return !Contains(left_out, id); });
+  for (auto [id, partitions] : before.without_for) {
+    std::erase_if(partitions, [&](int32_t index) { return !cluster::AwaitsComparison(*image_, {name, index}); });
+    if (Contains(status.without, id)) status.without_for[id] = std::move(partitions);
+  }
   if (!recovers && !compares) {
     if (before.version >= 0) step.writes.push_back(cluster::Write::Delete(path, before.version));
     return step;
@@ -204,8 +208,8 @@ bool Recoveries::AddComparisons(const std::string& name, const cluster::TopicInf
     const TopicPartition partition{name, static_cast<int32_t>(i)};
     if (!cluster::AwaitsComparison(*image_, partition)) continue;
     const std::optional<Comparison> comparison =
-        CompareLogs(topic.partitions[i], ReportsOn(*image_, partition), image_->brokers(), status->without,
-                    config_.Settings(name).unclean_leader_election, absence_);
+        CompareLogs(topic.partitions[i], ReportsOn(*image_, partition), image_->brokers(),
+                    GivenUpFor(*image_, partition), config_.Settings(name).unclean_leader_election, absence_);
     if (!comparison.has_value()) continue;
     for (const auto& [id, reason] : comparison->waits_for) status->waiting[{id, reason}].push_back(partition.partition);
     for (const BrokerId id : comparison->left_out) {

@@ -226,6 +226,15 @@ std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const std::
   return counts ? status->second.without : std::vector<BrokerId>();
 }
 
+std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const TopicPartition& name) {
+  std::vector<BrokerId> brokers = GivenUpFor(image, name.topic);
+  std::erase_if(brokers, [&](BrokerId id) {
+    const auto& partitions = image.history().statuses.at(name.topic).without_for;
+    return partitions.contains(id) && !partitions.at(id).contains(name.partition);
+  });
+  return brokers;
+}
+
 RecoveryDecision DecideRecovery(const cluster::PartitionInfo& restored, const ReplicaReports& reports,
                                 const Brokers& brokers, const std::vector<BrokerId>& without, LeaderEpoch floor) {
   return RecoveryRule(restored, reports, brokers, without).Decide(floor);

@@ -24,6 +24,8 @@ using ReplicaReports = std::map<BrokerId, const cluster::ReplicaReport*>;
 ReplicaReports ReportsOn(const cluster::ClusterImage& image, const TopicPartition& name);
 // The brokers that `synod topic recover --without` has named for the topic.
 std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const std::string& topic);
+// Those of them that the partition waited for at that time. If it has had a leader since, it may have newer records.
+std::vector<BrokerId> GivenUpFor(const cluster::ClusterImage& image, const TopicPartition& name);
 
 struct RecoveryDecision {
   std::optional<cluster::PartitionInfo> partition;  // the new assignment and state; nullopt: it waits

@@ -246,7 +246,7 @@ class LossRun {
     const auto registered = [](const auto& each) { return each->registration().has_value(); };
     const auto through = std::ranges::find_if(brokers_, registered);
     if (through == brokers_.end()) return;
-    // `--without` applies to the whole topic.
+    // `--without` applies to every partition of the topic that waits for those brokers.
     for (const auto& [each, state] : judge_.states().states()) {
       if (by_kafka ? each == partition : each.topic == partition.topic) facts_.Force(each);
     }

@@ -138,7 +138,8 @@ void Restores::GiveUpOnLostLogs(const std::string& topic, const std::function<bo
     ++(*counts_)["recoveries without a broker"];
     status.without.push_back(cause.first);
     given_up_.insert(topic);
-    ensemble_->Commit({broker::cluster::Write::Put(path, broker::cluster::EncodeRecoveryStatus(status))});
+    const auto data = broker::cluster::AddBrokersToLeaveOut(ensemble_->Get(path)->data, {cause.first.value()});
+    ensemble_->Commit({broker::cluster::Write::Put(path, *data)});
   }
 }
 

@@ -2,6 +2,8 @@
 #include "broker/controller/recovery_rule.h"
 
 #include "absl/strings/str_cat.h"
+#include "broker/cluster/recovery_codec.h"
+#include "broker/cluster/znode_layout.h"
 #include "gtest/gtest.h"
 
 namespace synod::broker::controller {
@@ -140,6 +142,34 @@ TEST_F(RecoveryRuleTest, K12ALogThatMissedAnEarlierRecoveryIsNotCounted) {
   Report(1, 10006, 1, {1, 2}, 10006, 45);
   Report(2, 7, 2, {1, 2}, 7, 50);
   EXPECT_EQ(Decide(), "1 leads [1,2] in 20006, ISR [1], counted [1]");
+}
+
+TEST(GivenUpForTest, ABrokerIsGivenUpOnlyForThePartitionsThatWaitedForIt) {
+  cluster::ClusterImage image;
+  int64_t zxid = 0;
+  const auto store = [&](const std::string& data) {
+    ++zxid;
+    image.Apply({{cluster::RecoveryStatusPath("t"), data, 0, 1, zxid}}, zxid);
+    return image.history().statuses.at("t");
+  };
+  const auto give_up = [&](const cluster::RecoveryStatus& status) {
+    return store(*cluster::AddBrokersToLeaveOut(cluster::EncodeRecoveryStatus(status), {2}));
+  };
+  const auto given_up = [&](int32_t index) { return GivenUpFor(image, TopicPartition{"t", index}); };
+  cluster::RecoveryStatus status =
+      give_up({.waiting = {{{BrokerId(2), "is offline"}, {0}}, {{BrokerId(3), "is offline"}, {0, 1}}}, .without = {}});
+  EXPECT_EQ(given_up(0), BrokerIds({2}));
+  EXPECT_EQ(given_up(1), BrokerIds({}));
+
+  status.waiting[{BrokerId(2), "is offline"}] = {2};
+  store(cluster::EncodeRecoveryStatus(status));
+  EXPECT_EQ(given_up(2), BrokerIds({})) << "it began to wait later";
+  give_up(status);
+  EXPECT_EQ(given_up(2), BrokerIds({2}));
+  EXPECT_EQ(given_up(0), BrokerIds({2})) << "it still waits for broker 3";
+
+  store(R"({"version":1,"history":0,"waiting":[],"without":[2]})");
+  EXPECT_EQ(given_up(1), BrokerIds({2})) << "the tool of release 0.5 names no partitions";
 }
 
 TEST(SaferCleanupTest, K12DeletesOnlyWhatBothSettingsWould) {
