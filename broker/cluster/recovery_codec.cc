@@ -1,7 +1,9 @@
 #include "broker/cluster/recovery_codec.h"
 
 #include <algorithm>
+#include <iterator>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -78,6 +80,14 @@ class JsonReader {
   const Value empty_ = Value::array();
   bool ok_ = true;
 };
+
+std::set<int32_t> WaitingFor(const RecoveryStatus& status, BrokerId broker) {
+  std::set<int32_t> all;
+  for (const auto& [cause, partitions] : status.waiting) {
+    if (cause.first == broker) all.insert(partitions.begin(), partitions.end());
+  }
+  return all;
+}
 
 JsonReader::Value WithoutFor(const RecoveryStatus& status) {
   JsonReader::Value lines = JsonReader::Value::array();
@@ -209,17 +219,19 @@ absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data) {
   return status;
 }
 
-absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers) {
+absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers,
+                                                 const RecoveryStatus& seen) {
   absl::StatusOr<RecoveryStatus> status = DecodeRecoveryStatus(data);
   if (!status.ok()) return status.status();
-  for (const int32_t broker : brokers) {
-    if (Contains(status->without, BrokerId(broker))) continue;
-    status->without.emplace_back(broker);
-    status->without_for[BrokerId(broker)] = {};
-  }
-  for (const auto& [cause, partitions] : status->waiting) {
-    if (std::ranges::contains(brokers, cause.first.value()))
-      status->without_for[cause.first].insert(partitions.begin(), partitions.end());
+  for (const int32_t number : brokers) {
+    const BrokerId broker(number);
+    std::set<int32_t>& covered = status->without_for[broker];
+    if (!Contains(status->without, broker)) {
+      status->without.push_back(broker);
+      covered.clear();
+    }
+    std::ranges::set_intersection(WaitingFor(*status, broker), WaitingFor(seen, broker),
+                                  std::inserter(covered, covered.end()));
   }
   JsonReader::Value json = JsonReader(data).root();
   json["without"] = Numbers(status->without);

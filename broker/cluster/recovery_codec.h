@@ -23,7 +23,9 @@ absl::StatusOr<RecoveryReport> DecodeRecoveryReport(std::string_view data);
 
 std::string EncodeRecoveryStatus(const RecoveryStatus& status);
 absl::StatusOr<RecoveryStatus> DecodeRecoveryStatus(std::string_view data);
-// Adds to `without` and `without_for`, and keeps all other members of `data`, also unknown ones.
-absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers);
+// Adds to `without` and `without_for`, and keeps all other members of `data`, also unknown ones. `seen` is the status
+// on which the operator has decided. A broker is given up only for the partitions that wait for it in both.
+absl::StatusOr<std::string> AddBrokersToLeaveOut(std::string_view data, const std::vector<int32_t>& brokers,
+                                                 const RecoveryStatus& seen);
 
 }  // namespace synod::broker::cluster

@@ -138,8 +138,9 @@ void OutageCluster::WriteToAll(int16_t acks) { Write(All(), acks); }
 void OutageCluster::RecoverWithout(const std::string& topic, const std::set<int32_t>& brokers) {
   const std::string path = broker::cluster::RecoveryStatusPath(topic);
   const std::string status = ensemble_.Get(path).value().data;
-  ensemble_.znodes().Commit({broker::cluster::Write::Put(
-      path, broker::cluster::AddBrokersToLeaveOut(status, {brokers.begin(), brokers.end()}).value())});
+  const auto data = broker::cluster::AddBrokersToLeaveOut(status, {brokers.begin(), brokers.end()},
+                                                          broker::cluster::DecodeRecoveryStatus(status).value());
+  ensemble_.znodes().Commit({broker::cluster::Write::Put(path, data.value())});
 }
 
 void OutageCluster::ElectUncleanly(const std::vector<const Partition*>& partitions) {

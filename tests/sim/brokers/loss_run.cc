@@ -246,16 +246,20 @@ class LossRun {
     const auto registered = [](const auto& each) { return each->registration().has_value(); };
     const auto through = std::ranges::find_if(brokers_, registered);
     if (through == brokers_.end()) return;
-    // `--without` applies to every partition of the topic that waits for those brokers.
-    for (const auto& [each, state] : judge_.states().states()) {
-      if (by_kafka ? each == partition : each.topic == partition.topic) facts_.Force(each);
-    }
+    facts_.Force(partition);
     asked_.insert(partition.topic);
     if (by_kafka) return admin_->ElectUnclean(partition, (*through)->id());
     const std::string path = cluster::RecoveryStatusPath(partition.topic);
     const auto status = below_->Get(path);
     if (!status.has_value()) return;
-    const std::string data = *cluster::AddBrokersToLeaveOut(status->data, outage_.AwaitedBrokers(partition));
+    const cluster::RecoveryStatus seen = *cluster::DecodeRecoveryStatus(status->data);
+    const std::vector<int32_t> brokers = outage_.AwaitedBrokers(partition);
+    // `--without` applies to every partition of the topic that waits for one of those brokers.
+    for (const auto& [cause, indexes] : seen.waiting) {
+      if (!std::ranges::contains(brokers, cause.first.value())) continue;
+      for (const int32_t index : indexes) facts_.Force({partition.topic, index});
+    }
+    const std::string data = *cluster::AddBrokersToLeaveOut(status->data, brokers, seen);
     (*through)->session()->store()->Commit({cluster::Write::Set(path, data, status->version)},
                                            [](const cluster::WriteOutcome&) {});
   }

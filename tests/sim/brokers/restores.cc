@@ -138,7 +138,7 @@ void Restores::GiveUpOnLostLogs(const std::string& topic, const std::function<bo
     ++(*counts_)["recoveries without a broker"];
     status.without.push_back(cause.first);
     given_up_.insert(topic);
-    const auto data = broker::cluster::AddBrokersToLeaveOut(ensemble_->Get(path)->data, {cause.first.value()});
+    const auto data = broker::cluster::AddBrokersToLeaveOut(ensemble_->Get(path)->data, {cause.first.value()}, status);
     ensemble_->Commit({broker::cluster::Write::Put(path, *data)});
   }
 }

@@ -78,13 +78,17 @@ void PrintRecoveryWaits(Environment& env, const std::vector<RecoveryWait>& waits
 }
 
 client::Error AddBrokersToLeaveOut(client::BlockingClient& client, const std::string& topic,
-                                   const std::vector<int32_t>& brokers) {
+                                   const std::vector<int32_t>& brokers, const std::vector<RecoveryWait>& shown) {
+  cluster::RecoveryStatus seen;
+  for (const RecoveryWait& wait : shown) {
+    if (wait.topic == topic) seen.waiting[{broker::BrokerId(wait.broker), wait.reason}] = wait.partitions;
+  }
   const std::string path = cluster::RecoveryStatusPath(topic);
   client::Error error;
   for (int attempt = 0; attempt < kRecoverAttempts; ++attempt) {
     const auto node = client.Get(path, client::ReadStrength::kLinearizable);
     if (!node.ok()) return node.error().code == client::ErrorCode::kNoNode ? client::Error() : node.error();
-    const auto status = cluster::AddBrokersToLeaveOut(node->data.value_or(""), brokers);
+    const auto status = cluster::AddBrokersToLeaveOut(node->data.value_or(""), brokers, seen);
     if (!status.ok())
       return {client::ErrorCode::kMalformed, client::Effect::kNotDone, std::string(status.status().message())};
     const auto outcome = client.Multi({client::Operation::Set(path, *status, node->stat.version)});
@@ -151,7 +155,7 @@ int RecoverTopics(Environment& env, const RecoverOptions& o) {
                    "? Records that no other replica has are lost. Stop a broker that is only cut off first.");
   if (asks && !env.Confirm(question)) return env.Refuse("nothing was changed");
   for (const std::string& topic : topics) {
-    const client::Error error = AddBrokersToLeaveOut(*client, topic, o.without);
+    const client::Error error = AddBrokersToLeaveOut(*client, topic, o.without, waits);
     if (!error.ok()) return env.Fail(error, cluster::RecoveryStatusPath(topic));
     const JsonValue json = {{"topic", topic}, {"without", o.without}};
     env.io.out << (env.settings.json ? JsonText(json)

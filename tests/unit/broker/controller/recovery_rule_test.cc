@@ -152,8 +152,9 @@ TEST(GivenUpForTest, ABrokerIsGivenUpOnlyForThePartitionsThatWaitedForIt) {
     image.Apply({{cluster::RecoveryStatusPath("t"), data, 0, 1, zxid}}, zxid);
     return image.history().statuses.at("t");
   };
-  const auto give_up = [&](const cluster::RecoveryStatus& status) {
-    return store(*cluster::AddBrokersToLeaveOut(cluster::EncodeRecoveryStatus(status), {2}));
+  const auto give_up = [&](const cluster::RecoveryStatus& status, const cluster::RecoveryStatus* seen = nullptr) {
+    return store(
+        *cluster::AddBrokersToLeaveOut(cluster::EncodeRecoveryStatus(status), {2}, seen != nullptr ? *seen : status));
   };
   const auto given_up = [&](int32_t index) { return GivenUpFor(image, TopicPartition{"t", index}); };
   cluster::RecoveryStatus status =
@@ -164,8 +165,11 @@ TEST(GivenUpForTest, ABrokerIsGivenUpOnlyForThePartitionsThatWaitedForIt) {
   status.waiting[{BrokerId(2), "is offline"}] = {2};
   store(cluster::EncodeRecoveryStatus(status));
   EXPECT_EQ(given_up(2), BrokerIds({})) << "it began to wait later";
-  give_up(status);
+  const cluster::RecoveryStatus seen = status;
+  status.waiting[{BrokerId(2), "is offline"}] = {2, 3};
+  give_up(status, &seen);
   EXPECT_EQ(given_up(2), BrokerIds({2}));
+  EXPECT_EQ(given_up(3), BrokerIds({})) << "it began to wait while the operator read the question";
   EXPECT_EQ(given_up(0), BrokerIds({2})) << "it still waits for broker 3";
 
   store(R"({"version":1,"history":0,"waiting":[],"without":[2]})");
