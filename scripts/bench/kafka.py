@@ -370,7 +370,7 @@ def parse(arguments):
     parser.add_argument("--minutes", type=float, help="duration of the row sustained (10; --quick: 0.2)")
     parser.add_argument("--shapes", type=lambda text: text.split(","), default=[], metavar="LIST",
                         help=f"limit the row compare to producing and consuming these records ({','.join(kafka_comparison.SHAPE_NAMES)})")
-    parser.add_argument("--warm-up", type=float, help="seconds of load before Apache Kafka is measured (60; --quick: 10)")
+    parser.add_argument("--warm-up", type=float, help="minimum seconds of load before Apache Kafka is measured (60; --quick: 10)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)

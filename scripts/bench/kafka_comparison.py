@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable
 from typing import Any, Protocol
 
+import warming
 from kit import KAFKA_WIRE, port_of
 from machine import BenchError
 
@@ -92,9 +93,14 @@ def measure(cluster: Cluster, load: Callable[..., dict[str, Any]], options: argp
     results = {"start of an empty cluster, s": start(cluster)}
     load("topic", "--partitions", options.partitions, topic="warm")
     shapes = [SHAPE_NAMES[name] for name in options.shapes or SHAPE_NAMES]
-    for size, codec in shapes:
-        load("produce", "--bytes", size, "--codec", codec, "--rate", WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0,
-             "--seconds", warm_up / len(shapes), topic="warm")
+
+    def megabytes_per_server_second(seconds: float) -> float:
+        """The rate is limited to save disk space, so the processor time shows the progress."""
+        runs = [load("produce", "--bytes", size, "--codec", codec, "--rate", WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0,
+                     "--seconds", seconds / len(shapes), topic="warm") for size, codec in shapes]
+        return 1000 / statistics.fmean(run["server_ms_per_megabyte"] for run in runs)
+
+    warming.until_steady(megabytes_per_server_second, warm_up)
     for _ in range(3):
         load("consume", topic="warm")
     rounds = [measure_round(load, options, shapes, number) for number in range(options.rounds)]

@@ -14,6 +14,7 @@ from unittest import mock
 
 import ensembles
 import kafka_comparison
+import warming
 from apache_kafka import ApacheKafka
 from machine import BenchError
 from thread_times import process_nanoseconds
@@ -102,7 +103,7 @@ class KeyedBench:
             self._pids, self._directory = cluster.pids(), Path(cluster.directory)
             if is_kafka or not self._client_is_warm:
                 with self._producer(cluster.brokers(), "warm 30"):
-                    self._run(0, o.warm_up / 2)
+                    warming.until_steady(lambda seconds: self._run(0, seconds)["rate"], o.warm_up / 2)
                     self._run(RATE, o.warm_up / 2, consume=True)
                 self._client_is_warm = True
             yield cluster.brokers()

@@ -4,6 +4,7 @@ import statistics
 import subprocess
 
 import ensembles
+import warming
 from machine import BenchError
 
 PARTITIONS = (1, 100)
@@ -26,9 +27,12 @@ def measure(java: subprocess.Popen[str], brokers: str, warm_up: float, seconds: 
         print(f"  {partitions} partitions: {line.strip()}", flush=True)
         return dict(json.loads(line))
 
+    def warm(partitions: int) -> None:
+        warming.until_steady(lambda duration: run(partitions, duration)["rate"], warm_up / len(PARTITIONS))
+
     results = {}
     for partitions in PARTITIONS:
-        run(partitions, warm_up / len(PARTITIONS))
+        warm(partitions)
         runs = [run(partitions, seconds) for _ in range(rounds)]
         for key, title in TITLES.items():
             results[f"{title}, {partitions} partitions"] = statistics.median(each[key] for each in runs)

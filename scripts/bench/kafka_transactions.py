@@ -1,5 +1,6 @@
 """Measures the rate of transactions and their cost in throughput. See docs/reference/benchmark_methods.md."""
 import argparse
+import itertools
 import os
 import statistics
 import subprocess
@@ -11,6 +12,7 @@ from typing import Any
 
 import ensembles
 import kafka_comparison
+import warming
 from kafka_comparison import Cluster, cell
 from machine import BenchError
 
@@ -35,19 +37,20 @@ def commit_rate(command: list[str], warm_up: float, seconds: float, rounds: int)
             if process.poll() is not None:
                 raise BenchError(f"{command[0]} exited with {process.returncode}")
             return Path(output.name).stat().st_size // (INPUT_BYTES + 1)
+
+        def rate(duration: float) -> float:
+            before, begun = commits(), time.monotonic()
+            time.sleep(duration)
+            return (commits() - before) / (time.monotonic() - begun)
+
         try:
             deadline = time.monotonic() + 120
             while commits() == 0:
                 if time.monotonic() > deadline:
                     raise BenchError(f"{command[0]} committed no transaction in 120 s")
                 time.sleep(0.05)
-            time.sleep(warm_up)
-            rates = []
-            for _ in range(rounds):
-                before, begun = commits(), time.monotonic()
-                time.sleep(seconds)
-                rates.append((commits() - before) / (time.monotonic() - begun))
-            return statistics.median(rates)
+            warming.until_steady(rate, warm_up)
+            return statistics.median(rate(seconds) for _ in range(rounds))
         finally:
             process.kill()
 
@@ -82,7 +85,9 @@ def measure_throughput(cluster: Cluster, load: Load, options: argparse.Namespace
         return result
 
     kafka_comparison.start(cluster)
-    produce("warm", "--commit-ms", 100, "--rate", kafka_comparison.WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0, "--seconds", warm_up)
+    limited = "--commit-ms", 100, "--rate", kafka_comparison.WARM_UP_MEGABYTES_PER_SECOND, "--warm-up", 0
+    topics = (f"warm-{number}" for number in itertools.count())
+    warming.until_steady(lambda seconds: 1000 / produce(next(topics), *limited, "--seconds", seconds)["server_ms_per_megabyte"], warm_up)
     runs: dict[int, list[dict[str, Any]]] = {0: [], 100: []}  # by the interval; 0: no transactions
     for number in range(options.rounds):
         for interval in reversed(runs) if number % 2 else runs:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import ensembles
 import machine
+import warming
 from tls import print_table, run
 
 # These modules have no type annotations.
@@ -51,7 +52,8 @@ class Trial:
         ensemble.start_fresh()
         self.leader = ensemble.leader()
         self.load("flood", "--prepare", "--paths", CHILDREN)
-        self.load("flood", *FLOODS["small"].arguments.split(), "--seconds", options.seconds / 2)  # warms up a JVM
+        small = FLOODS["small"].arguments.split()
+        warming.until_steady(lambda seconds: self.load("flood", *small, "--seconds", seconds)["per_second"], 3 * options.seconds)
 
     def load(self, *words: object) -> Any:
         return json.loads(run(f"{self.options.bin}/zookeeper_load", "--ports", self.ensemble.ports[self.leader], *words))

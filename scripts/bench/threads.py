@@ -131,7 +131,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--old-bin", metavar="DIR", help="the programs of an earlier release")
     parser.add_argument("--rounds", type=int, default=3, help="measurements of each row and system (%(default)s)")
     parser.add_argument("--seconds", type=float, default=2.5, help="duration of each measurement (%(default)s)")
-    parser.add_argument("--warm-up", type=float, default=30, help="seconds of load before a JVM is measured (%(default)s)")
+    parser.add_argument("--warm-up", type=float, default=30, help="minimum seconds of load before a JVM is measured (%(default)s)")
     parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="the release of ZooKeeper (%(default)s)")
     parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release of Apache Kafka (%(default)s)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")

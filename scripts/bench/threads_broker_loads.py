@@ -17,6 +17,7 @@ from dataclasses import replace
 from typing import Any
 
 import kafka_aborted
+import warming
 from kit import KAFKA_WIRE, port_of
 from machine import BenchError
 from thread_times import SAMPLE_SECONDS, Measurement, Meter, Usage, usage
@@ -110,7 +111,7 @@ class BrokerLoads:
         if row.startswith("consume"):
             blocks = math.ceil(CONSUMED_BLOCKS_PER_SECOND * self._options.seconds)
             self._produce(row, lambda: itertools.islice(itertools.cycle(json_blocks()), blocks))
-        self.measure(row, seconds)
+        warming.until_steady(lambda duration: self.measure(row, duration).rate, seconds)
 
     def measure(self, row: str, seconds: float) -> Measurement:
         os.sync()  # what Kafka has left in the page cache must not slow this row

@@ -7,6 +7,7 @@ import subprocess
 import urllib.request
 from typing import Any
 
+import warming
 from machine import BenchError
 from thread_times import SAMPLE_SECONDS, Measurement, Meter, Sample, usage
 from tls import ENSEMBLES, commas, run
@@ -29,10 +30,15 @@ class EnsembleLoads:
         self._watch_round_seconds = 0.15  # until one has been timed
 
     def warm_up(self, row: str, seconds: float) -> None:
-        result = json.loads(run(*self._command(row, seconds)))
-        if row == "watchers":
+        def rate(duration: float) -> float:
+            result = json.loads(run(*self._command(row, duration)))
+            if row != "watchers":
+                return float(result["per_second"])
             # Setting the watches takes at least as long as firing them.
             self._watch_round_seconds = 2 * result["milliseconds"] / 1000
+            return SESSIONS[row] / self._watch_round_seconds
+
+        warming.until_steady(rate, seconds)
         if row == "saturated":
             # All other threads now wait for the busiest one, as they would on a machine with many cores.
             os.setpriority(os.PRIO_PROCESS, self.measure(row, 2).usage.busiest_id, LOWEST_PRIORITY)

@@ -20,6 +20,7 @@ import ensembles
 import kafka
 import machine
 import table
+import warming
 from short_session import ShortSession
 
 # These modules have no type annotations.
@@ -111,6 +112,13 @@ class Benchmark:
             raise machine.BenchError(f"synod bench had errors: {result}")
         return result
 
+    def warm_writes(self, ensemble: Any, warm_up: float) -> Any:
+        def write(seconds: float) -> Any:
+            return self.zookeeper_load(ensemble, ensemble.ports, "write", "--warm-up", 0.2, "--seconds", seconds)
+
+        warming.until_steady(lambda seconds: write(seconds)["per_second"], warm_up)
+        return write(self.options.seconds)
+
     def writes(self, kind: Any, rows: list[str], warm_up: float) -> None:
         for secure in self.rounds():
             ensemble = self.ensemble(kind, secure)
@@ -121,8 +129,7 @@ class Benchmark:
                         result = self.grpc_load(ensemble, warm_up)
                         self.record(row, secure, result["operations_per_second"], result["servers_cpu_us_per_operation"])
                     else:
-                        result = self.zookeeper_load(ensemble, ensemble.ports, "write", "--warm-up", warm_up,
-                                                     "--seconds", self.options.seconds)
+                        result = self.warm_writes(ensemble, warm_up)
                         self.record(row, secure, result["per_second"], result["server_us_per_operation"])
             finally:
                 ensemble.stop()
@@ -212,7 +219,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--rows", default=",".join(ROWS), help="benchmarks to run, separated by commas (%(default)s)")
     parser.add_argument("--rounds", type=int, help="pairs of measurements without and with TLS (2; --quick: 1)")
     parser.add_argument("--seconds", type=float, help="duration of each measurement (4; --quick: 2)")
-    parser.add_argument("--jvm-warm-up", type=float, help="seconds of writes before ZooKeeper is measured (12; --quick: 4)")
+    parser.add_argument("--jvm-warm-up", type=float, help="minimum seconds of writes before ZooKeeper is measured (12; --quick: 4)")
     parser.add_argument("--data", default="run/bench", help="directory for the servers' data; must not be on tmpfs (%(default)s)")
     parser.add_argument("--base-port", type=int, default=25_100, help="first of the 50 ports for the ensembles (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)

@@ -139,7 +139,7 @@ def parse_options() -> argparse.Namespace:
                ("round-trip", float, 2, "milliseconds between any two hosts"), ("sync", float, 2, "milliseconds added to each sync"),
                ("slow-sync", float, 150, "the same for the slow disk"), ("rate", float, 200, "random arrivals a second"),
                ("seconds", float, 5, "of random arrivals, for each row"),
-               ("warm-up", float, 30, "seconds of full load before each row of ZooKeeper or Kafka"),
+               ("warm-up", float, 30, "minimum seconds of full load before each row of ZooKeeper or Kafka"),
                ("limit", float, 70, "seconds after which a pause counts as endless"))
     for name, kind, default, text in numbers:
         parser.add_argument(f"--{name}", type=kind, default=default, metavar="N", help=text + " (%(default)s)")

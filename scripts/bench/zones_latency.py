@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
+import warming
 from zones_clients import EtcdSession, Request, ZnodeSession, committer, create_topic, persistent_writer, producer
 from zones_network import BROKERS, Network
 from zones_servers import leader_first, start_brokers, start_ensemble
@@ -54,14 +55,20 @@ def at_random(clients: Sequence[Request], rate: float, seconds: float) -> list[f
 
 def warm_up(clients: Sequence[Request], system: str, options: Namespace) -> None:
     """At full speed, and for longer if a JVM must compile its code."""
-    end = time.monotonic() + (1 if system in ("synod", "etcd") else options.warm_up)
-
-    def repeat(request: Request) -> None:
+    def repeat(request: Request, end: float) -> int:
+        count = 0
         while time.monotonic() < end:
             request()
+            count += 1
+        return count
 
-    with ThreadPoolExecutor(len(clients)) as pool:
-        list(pool.map(repeat, clients))
+    def rate(seconds: float) -> float:
+        begun = time.monotonic()
+        with ThreadPoolExecutor(len(clients)) as pool:
+            count = sum(pool.map(repeat, clients, itertools.repeat(begun + seconds)))
+        return count / (time.monotonic() - begun)
+
+    warming.until_steady(rate, 1 if system in ("synod", "etcd") else options.warm_up)
 
 
 def p99(values: Sequence[float]) -> float:

@@ -9,6 +9,7 @@ import time
 
 import floors
 import machine
+import warming
 from ensembles import SERVERS, Synod, ZooKeeper, die_with_parent, maven_class_path
 from machine import BenchError
 from table import render
@@ -62,7 +63,7 @@ class Bench:
         self.header(ensemble, "load")
         warm_up = min(o.warm_up, 2) if isinstance(ensemble, Synod) else o.warm_up
         for mode in ("write", "read"):
-            self.load(ensemble, mode, "--warm-up", 0, "--seconds", warm_up, quiet=True)
+            warming.until_steady(lambda seconds: self.load(ensemble, mode, "--warm-up", 0, "--seconds", seconds, quiet=True)["per_second"], warm_up)
         watch = machine.Watch()
         self.measure(ensemble, rows)
         print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
@@ -193,7 +194,7 @@ def parse(arguments):
     parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
     parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
     parser.add_argument("--seconds", type=float, help="duration of each throughput measurement (8; --quick: 2)")
-    parser.add_argument("--warm-up", type=float, help="seconds of writes, and then of reads, before ZooKeeper is measured (30; --quick: 4)")
+    parser.add_argument("--warm-up", type=float, help="minimum seconds of writes, and then of reads, before ZooKeeper is measured (30; --quick: 4)")
     parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="a release from Maven Central, or 3.8 for Debian's (%(default)s)")
     parser.add_argument("--znodes", type=int, help="size of the large tree (1000000; --quick: 100000)")
     parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure only this system")

@@ -17,3 +17,4 @@ synod_script_test(manual_test COMMAND manual_test.py INPUTS README.md docs coord
 synod_script_test(tour_script_test COMMAND tour_script_test.py SERVERS PROGRAMS synod-coordinator synod-broker synod
   INPUTS scripts/tour.sh scripts/cluster.sh docs/tutorial.md)
 synod_script_test(qualify_test COMMAND qualify_test.py INPUTS scripts/qualify.sh)
+synod_script_test(warming_test COMMAND warming_test.py INPUTS scripts/bench/warming.py)
