@@ -19,6 +19,6 @@ def until_steady(run: Callable[[float], float], min_seconds: float) -> None:
     speeds: list[float] = []
     while not is_steady(speeds) and len(speeds) < MAX_PASSES:
         speeds.append(run(min_seconds / MIN_PASSES))
-    print("  speeds during the warm-up:", ", ".join(f"{speed:,.6g}" for speed in speeds), flush=True)
+    print("  speeds during the warm-up:", ", ".join(f"{speed:,.1f}" for speed in speeds), flush=True)
     if not is_steady(speeds):
         print("note: the speed was still rising, so the next results are too low; raise the warm-up time", flush=True)
