@@ -243,6 +243,9 @@ bool Leadership::MayJoin(BrokerId id, const Follower& follower, int64_t leader_e
   // A follower that was removed must fetch again, or one that is cut off would join and leave for ever. One that had
   // the whole log is exempt, because a fetch session does not repeat an idle fetch.
   if ((follower.removed && follower.synced_offset < leader_end) || follower.silence >= silence_max_) return false;
+  // A follower learns the agreed start from its image, which may lag behind its registration and its fetches (B34).
+  if (assignment_.agrees_start && state_.start.has_value() && follower.log_start_offset < state_.start->deleted)
+    return false;
   return IsReplica(id) && !Contains(assignment_.leaving, id) && RegisteredNow(id, follower.czxid) &&
          follower.synced_offset >= std::max(high_watermark_, epoch_start_);
 }

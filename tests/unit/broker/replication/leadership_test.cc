@@ -88,6 +88,26 @@ TEST_F(LeadershipTest, B39ALeaderAloneWaitsForAbsentReplicasBeforeItChoosesTheFi
   EXPECT_TRUE(leadership.WantsToMoveStart(At(2)));
 }
 
+TEST_F(LeadershipTest, B34AFollowerJoinsOnlyAfterItHasStoredADeletion) {
+  assignment_.agrees_start = true;
+  cluster::PartitionState state = Lead({kLeader, kN}).state();
+  state.start = AgreedStart{.offset = 70, .deleted = 60};
+  Leadership leadership(kLeader,
+                        {.state = state,
+                         .epoch_start = 100,
+                         .synced_offset = 100,
+                         .high_watermark = 100,
+                         .now = At(0),
+                         .lag_time_max = absl::Seconds(30),
+                         .silence_max = absl::Seconds(6)},
+                        assignment_);
+  Fetch(&leadership, kN, 100, 100);
+  leadership.OnFetched(kK, 103, 100, /*log_start_offset=*/59, 100, At(1));
+  EXPECT_FALSE(leadership.WantsChange(100, At(1)));
+  leadership.OnFetched(kK, 103, 100, /*log_start_offset=*/60, 100, At(1));
+  EXPECT_EQ(Isr(leadership.BeginChange(100, At(1))), (Ids{kLeader, kN, kK})) << "expired records may stay for a while";
+}
+
 TEST_F(LeadershipTest, B31NothingIsCommittedOrDeletedWithoutAnEligibleReplica) {
   assignment_.compares_logs = true;
   Leadership leadership = Lead({kLeader, kN}, /*end=*/100, /*high_watermark=*/90);
