@@ -271,9 +271,10 @@ cluster::PartitionState StateAfter(const Comparison& comparison, const cluster::
   next.eligible = comparison.holders;
   next.eligible.erase(next.leader);
   // The leader could resign in favour of an eligible replica, and that one may lack committed records.
+  // A log that cannot be read now is not known to lack any (B27).
   std::erase_if(next.eligible, [&](const auto& holder) {
-    const auto report = reports.find(holder.first);
-    return !log.damaged && report != reports.end() && report->second != nullptr && report->second->damaged;
+    const ReplicaReport* const other = reports.contains(holder.first) ? reports.at(holder.first) : nullptr;
+    return !log.damaged && other != nullptr && other->damaged && other->end_offset >= 0;
   });
   if (!leader.features.contains(cluster::kEligibleReplicasFeature)) next.eligible.clear();
   if (next.eligible.empty()) next.eligible_offset = 0;

@@ -312,6 +312,17 @@ TEST_F(ComparisonRuleTest, B31AnEligibleReplicaReplacesTheSoleMember) {
   EXPECT_EQ(Outcome(), "[2]");
 }
 
+TEST_F(ComparisonRuleTest, B27AMemberThatCannotReadItsLogStaysEligible) {
+  absence_ = Absence::kAwaited;
+  LeaveAlone(3, 5, 60);
+  MakeEligible(2, 50);
+  Return(1, 5, 20);
+  Return(2, 5, 60);
+  Return(3, -1, -1, /*damaged=*/true);
+  EXPECT_EQ(Elected().leader, BrokerId(2));
+  EXPECT_THAT(Elected().eligible, ::testing::ElementsAre(::testing::Key(BrokerId(3))));
+}
+
 TEST_F(ComparisonRuleTest, B31WithoutAnEligibleReplicaAnUncleanElectionTakesTheMostRecentLog) {
   absence_ = Absence::kWaitIsOver;
   LeaveAlone(3, 5, 60);
