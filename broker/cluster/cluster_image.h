@@ -65,6 +65,7 @@ struct DiskReport {
     bool operator==(const Host&) const = default;
   };
   Host host = {"", 0};
+  int64_t unreachable_czxid = 0;  // of the newest registration that `unreachable` means; 0: not known
   bool operator==(const DiskReport&) const = default;
 };
 

@@ -69,6 +69,7 @@ Json EncodeDiskReport(const DiskReport& report) {
   if (report.gaps.replicas > 0) json["gaps"] = EncodeReportedGaps(report.gaps);
   if (report.sync_ms > 0) json["sync_ms"] = report.sync_ms;
   if (!report.unreachable.empty()) json["unreachable"] = Numbers(report.unreachable);
+  if (report.unreachable_czxid != 0) json["unreachable_czxid"] = report.unreachable_czxid;
   if (!report.shortages.empty()) json["shortages"] = report.shortages;
   if (!report.host.loopback_address.empty()) json["loopback_address"] = report.host.loopback_address;
   if (report.host.certificate_expiry_ms != 0) json["certificate_expiry_ms"] = report.host.certificate_expiry_ms;
@@ -90,6 +91,7 @@ DiskReport DecodeDiskReport(const Parsed& json) {
   if (!ReadNumber(json, "sync_ms", &report.sync_ms).ok() || report.sync_ms < 0) report.sync_ms = 0;
   const Parsed* const unreachable = Member(json, "unreachable");
   if (unreachable != nullptr && !ReadIdList(*unreachable, &report.unreachable).ok()) report.unreachable.clear();
+  if (!ReadNumber(json, "unreachable_czxid", &report.unreachable_czxid).ok()) report.unreachable_czxid = 0;
   return report;
 }
 

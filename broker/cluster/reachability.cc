@@ -10,11 +10,6 @@ namespace {
 
 using RegisteredBrokers = std::map<BrokerId, BrokerInfo>;
 
-bool ReportsUnreachable(const RegisteredBrokers& brokers, BrokerId reporter, BrokerId other) {
-  const BrokerInfo* const broker = Find(brokers, reporter);
-  return broker != nullptr && Contains(broker->disks.unreachable, other) && brokers.contains(other);
-}
-
 bool CanWriteReplica(const PartitionInfo& partition, const RegisteredBrokers& brokers, BrokerId id) {
   const BrokerInfo* const broker = Find(brokers, id);
   return broker != nullptr && !broker->leaving && !Contains(partition.offline, id) &&
@@ -22,6 +17,13 @@ bool CanWriteReplica(const PartitionInfo& partition, const RegisteredBrokers& br
 }
 
 }  // namespace
+
+bool ReportsUnreachable(const RegisteredBrokers& brokers, BrokerId reporter, BrokerId other) {
+  const BrokerInfo* const broker = Find(brokers, reporter);
+  if (broker == nullptr || !Contains(broker->disks.unreachable, other) || !brokers.contains(other)) return false;
+  const int64_t newest = broker->disks.unreachable_czxid;
+  return newest == 0 || brokers.at(other).registration.czxid <= newest;
+}
 
 bool HasCutLink(const PartitionInfo& partition, const RegisteredBrokers& brokers, BrokerId id) {
   return std::ranges::any_of(partition.replicas, [&](BrokerId other) {

@@ -11,6 +11,10 @@
 
 namespace synod::broker::cluster {
 
+// Both must be registered. A report says nothing about a later registration of `other`: a broker that was down until a
+// moment ago would otherwise count as isolated, and hand its partitions over without its last records.
+bool ReportsUnreachable(const std::map<BrokerId, BrokerInfo>& brokers, BrokerId reporter, BrokerId other);
+
 // Whether this replica and another one are registered, and either reports that it cannot reach the other.
 bool HasCutLink(const PartitionInfo& partition, const std::map<BrokerId, BrokerInfo>& brokers, BrokerId id);
 

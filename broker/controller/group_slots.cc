@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/features.h"
+#include "broker/cluster/reachability.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 
@@ -22,7 +23,7 @@ std::set<BrokerId> PossibleSlotOwners(const Brokers& brokers) {
   std::map<BrokerId, std::set<BrokerId>> cut;
   for (const auto& [id, broker] : brokers) {
     for (const BrokerId other : broker.disks.unreachable) {
-      if (!brokers.contains(other)) continue;
+      if (!cluster::ReportsUnreachable(brokers, id, other)) continue;
       cut[id].insert(other);
       cut[other].insert(id);
     }

@@ -14,7 +14,7 @@ void PeerWatch::Start() {
 }
 
 void PeerWatch::OnRegistered() {
-  if (!Unreachable().empty()) parts_.on_change();
+  if (std::ranges::any_of(peers_, [](const auto& entry) { return entry.second.unreachable; })) parts_.on_change();
   for (auto& [id, peer] : peers_) peer = {.czxid = peer.czxid, .fetched_at = now_};
 }
 
@@ -33,12 +33,12 @@ void PeerWatch::Fetch(BrokerId leader, const protocol::FetchRequest& request, ab
                       }));
 }
 
-std::vector<BrokerId> PeerWatch::Unreachable() const {
-  std::vector<BrokerId> ids;
+void PeerWatch::AddUnreachableTo(cluster::DiskReport* report) const {
   for (const auto& [id, peer] : peers_) {
-    if (peer.unreachable) ids.push_back(id);
+    if (!peer.unreachable) continue;
+    report->unreachable.push_back(id);
+    report->unreachable_czxid = std::max(report->unreachable_czxid, peer.czxid);
   }
-  return ids;
 }
 
 void PeerWatch::OnFetchFrom(BrokerId follower) {

@@ -47,7 +47,7 @@ class PeerWatch final : public protocol::PeerClient {
     parts_.peers->Exchange(broker, encode, timeout, std::move(done));
   }
   // From when a broker has been silent for BrokerOptions::peer_timeout, until it has answered for as long.
-  std::vector<BrokerId> Unreachable() const;
+  void AddUnreachableTo(cluster::DiskReport* report) const;
 
   void OnFetchFrom(BrokerId follower);
   // At least for this long, the broker has sent no fetch.

@@ -36,7 +36,7 @@ void ReplicaRoles::Set(Partition* partition, const cluster::PartitionInfo& info)
     return epoch != state->leader_epoch && !Contains(info.replicas, parts_.self) &&
            Contains(info.replicas, state->leader);
   };
-  if (partition->leadership() != nullptr)
+  if (partition->leadership() != nullptr || (state.has_value() && state->leader == parts_.self))
     partition->SetIsolated(Contains(IsolatedReplicasOf(*partition, info), parts_.self));
   // NOLINTNEXTLINE(bugprone-branch-clone): the first and the last case rest for different reasons
   if (!state.has_value() || state->leader == kNoBroker || parts_.progress->registration().czxid == 0) {

@@ -53,7 +53,7 @@ cluster::DiskReport OfflineReplicas::Report() const {
   });
   report.gaps = gaps_;
   report.shortages = shortages_;
-  report.unreachable = parts_.peers->Unreachable();
+  parts_.peers->AddUnreachableTo(&report);
   return report;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/cluster/disk_report.h"
 #include "broker/cluster/reachability.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -82,6 +83,18 @@ TEST_F(CutElectionTest, ALeaderThatNobodyReachesIsReplacedAndNotPreferredUntilAl
   EXPECT_EQ(Leader(), kM);
   Report(kK, {});
   EXPECT_EQ(Leader(), kN);
+}
+
+TEST_F(CutElectionTest, AReportDoesNotCountAgainstALaterRegistration) {
+  for (const BrokerId reporter : {kM, kK}) {
+    Report(reporter, {kN});
+    brokers_[reporter].disks.unreachable_czxid = 11;
+    brokers_[reporter].disks =
+        cluster::DecodeDiskReport(cluster::Parsed::parse(cluster::EncodeDiskReport(brokers_[reporter].disks).dump()));
+  }
+  EXPECT_THAT(cluster::IsolatedReplicas(partition_, brokers_, TopicSettings()), ElementsAre(kN));
+  Register(kN, 20);
+  EXPECT_THAT(cluster::IsolatedReplicas(partition_, brokers_, TopicSettings()), ElementsAre());
 }
 
 TEST_F(CutElectionTest, ItStaysIfTheFollowersCannotGoOnWithoutIt) {
