@@ -31,7 +31,7 @@ class PeerWatch final : public protocol::PeerClient {
     Executor* loop = nullptr;
     const cluster::ClusterImage* image = nullptr;
     protocol::PeerClient* peers = nullptr;
-    std::function<void()> on_change;  // of Unreachable()
+    std::function<void()> on_change;  // of the unreachable brokers
   };
   explicit PeerWatch(Parts parts) : parts_(std::move(parts)) {}
 
