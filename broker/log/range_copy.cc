@@ -43,7 +43,7 @@ class Admission {
       uncommitted_.push_back({id, open.first_offset, INT64_MAX});
   }
 
-  absl::StatusOr<Patch> Run() {
+  absl::StatusOr<Patch> Run(size_t max_bytes) {
     absl::Status stopped = absl::FailedPreconditionError("the other replica may have other records there");
     Patch patch{{copy_.range.from, copy_.range.from}};
     for (std::string_view rest = copy_.batches;;) {
@@ -58,6 +58,7 @@ class Admission {
         break;
       }
       if (!Belongs(batch, patch)) break;
+      if (!patch.bytes.empty() && patch.bytes.size() + batch.size_bytes() > max_bytes) break;
       const Fate fate = FateOf(batch, rest.substr(0, batch.size_bytes()), &patch);
       if (fate == Fate::kUndecided) {
         stopped = absl::UnavailableError("a transaction is still open");
@@ -136,8 +137,9 @@ bool Patch::IsDense() const {
   return offsets == range.to - range.from;
 }
 
-absl::StatusOr<Patch> AdmitCopy(const LogState& state, size_t i, int64_t purged_offset, const RangeCopy& copy) {
-  return Admission(state, i, purged_offset, copy).Run();
+absl::StatusOr<Patch> AdmitCopy(const LogState& state, size_t i, int64_t purged_offset, const RangeCopy& copy,
+                                size_t max_bytes) {
+  return Admission(state, i, purged_offset, copy).Run(max_bytes);
 }
 
 }  // namespace synod::broker::log

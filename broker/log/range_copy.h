@@ -35,10 +35,11 @@ struct Patch {
 };
 
 // Admits the copy from its beginning, as far as it can and as far as it belongs in segment `i`. `purged_offset` is that
-// of the log. If that is nothing, the error says why:
+// of the log. Only a single batch may exceed `max_bytes`. If it admits nothing, the error says why:
 // - InvalidArgument: the first batch is corrupt.
 // - FailedPrecondition: the replica may have other records there.
 // - Unavailable: it does not know the outcome of a transaction yet.
-absl::StatusOr<Patch> AdmitCopy(const LogState& state, size_t i, int64_t purged_offset, const RangeCopy& copy);
+absl::StatusOr<Patch> AdmitCopy(const LogState& state, size_t i, int64_t purged_offset, const RangeCopy& copy,
+                                size_t max_bytes);
 
 }  // namespace synod::broker::log

@@ -149,7 +149,9 @@ absl::StatusOr<int64_t> RangeRepair::Write(const RangeCopy& copy, int64_t goal) 
 
 absl::StatusOr<int64_t> RangeRepair::WritePatch(size_t i, const RangeCopy& copy, int64_t goal) {
   SegmentList& segments = parts_.segments;
-  SYNOD_ASSIGN_OR_RETURN(const Patch patch, AdmitCopy(state(), i, parts_.purged.value(), copy));
+  // A patch may become a segment, and retention erases only whole ones.
+  const auto max_bytes = static_cast<size_t>(parts_.settings.segment_bytes);
+  SYNOD_ASSIGN_OR_RETURN(const Patch patch, AdmitCopy(state(), i, parts_.purged.value(), copy, max_bytes));
   SYNOD_RETURN_IF_ERROR(parts_.directory.CheckDescriptors());
   SYNOD_RETURN_IF_ERROR(segments.LoadActiveIndex());
   SYNOD_RETURN_IF_ERROR(Learn(patch, copy.compacted_offset));

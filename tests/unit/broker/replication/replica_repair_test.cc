@@ -236,6 +236,15 @@ TEST_F(ReplicaRepairTest, ALostFirstSegmentIsRepairedFromTheStartOn) {
   ExpectRepaired();
 }
 
+TEST_F(ReplicaRepairTest, SeveralLostSegmentsComeBackWithinTheSegmentSize) {
+  Stop(2);
+  for (const int64_t offset : {0, 3, 6}) Remove(2, offset);
+  cluster_.Start(2);
+  ExpectRepaired();
+  ASSERT_EQ(cluster_.disk(2).Contents(SegmentOf(0)).size(), 3 * batch_bytes_);
+  EXPECT_EQ(cluster_.disk(2).Contents(SegmentOf(6)).size(), 3 * batch_bytes_);
+}
+
 TEST_F(ReplicaRepairTest, AFollowerThatRejectsABatchMakesTheLeaderCheckItsActiveSegment) {
   Stop(3);
   Write();
