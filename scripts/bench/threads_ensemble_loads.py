@@ -35,7 +35,7 @@ class EnsembleLoads:
             if row != "watchers":
                 return float(result["per_second"])
             # Setting the watches takes at least as long as firing them.
-            self._watch_round_seconds = 2 * result["milliseconds"] / 1000
+            self._watch_round_seconds = 2 * float(result["milliseconds"]) / 1000
             return SESSIONS[row] / self._watch_round_seconds
 
         warming.until_steady(rate, seconds)
