@@ -179,9 +179,8 @@ int64_t Leadership::SlowestFollower(bool with_offline) const {
   int64_t slowest = INT64_MAX;
   for (BrokerId id : assignment_.replicas) {
     if (id == self_ || (!with_offline && !assignment_.registered.contains(id))) continue;
-    auto follower = followers_.find(id);
-    slowest =
-        std::min(slowest, follower == followers_.end() ? 0 : std::max<int64_t>(follower->second.synced_offset, 0));
+    const int64_t synced = followers_.contains(id) ? followers_.at(id).synced_offset : 0;
+    slowest = std::min(slowest, std::max<int64_t>(synced, 0));
   }
   return slowest;
 }
@@ -211,9 +210,8 @@ int64_t Leadership::replicated_offset() const {
   int64_t offset = synced_offset_;
   auto count = [&](const cluster::PartitionState& state) {
     for (BrokerId id : state.isr) {
-      auto registration = state.registrations.find(id);
-      offset =
-          std::min(offset, registration == state.registrations.end() ? -1 : CountedOffset(id, registration->second));
+      auto member = state.registrations.find(id);
+      offset = std::min(offset, member == state.registrations.end() ? -1 : CountedOffset(id, member->second));
     }
   };
   count(state_);
@@ -251,9 +249,8 @@ bool Leadership::MayJoin(BrokerId id, const Follower& follower, int64_t leader_e
 }
 
 bool Leadership::FellBehind(BrokerId id, int64_t leader_end, absl::Duration now) const {
-  auto found = followers_.find(id);
-  if (found == followers_.end()) return true;
-  const Follower& follower = found->second;
+  if (!followers_.contains(id)) return true;
+  const Follower& follower = followers_.at(id);
   // It had what was acknowledged and has it no more: a damaged disk, or one that did not sync.
   if (follower.synced_offset >= 0 && follower.synced_offset < high_watermark_) return true;
   if (follower.synced_offset >= leader_end) return false;
