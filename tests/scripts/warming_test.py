@@ -2,7 +2,7 @@
 import sys
 
 from scripts.bench import warming
-from tests.harness.report import Report, equal
+from tests.harness.pytest_suite import run_pytest
 
 
 def passes(speeds, min_seconds=6):
@@ -17,15 +17,13 @@ def passes(speeds, min_seconds=6):
     return durations
 
 
-def it_lasts_while_the_speed_rises():
-    equal(passes([100] * 9), [2, 2, 2], "a steady server gets the minimum")
-    equal(len(passes([10, 30, 60, 61, 62, 99])), 5, "two passes without a gain")
-    equal(len(passes([10, 30, 20, 60, 60, 60, 99])), 6, "one slow pass")
-    equal(len(passes([2**number for number in range(99)])), warming.MAX_PASSES, "the limit")
-    equal(passes([], min_seconds=0), [])
+def test_it_lasts_while_the_speed_rises():
+    assert passes([100] * 9) == [2, 2, 2], "a steady server gets the minimum"
+    assert len(passes([10, 30, 60, 61, 62, 99])) == 5, "two passes without a gain"
+    assert len(passes([10, 30, 20, 60, 60, 60, 99])) == 6, "one slow pass"
+    assert len(passes([2**number for number in range(99)])) == warming.MAX_PASSES, "the limit"
+    assert not passes([], min_seconds=0)
 
 
 if __name__ == "__main__":
-    report = Report()
-    report.run("it lasts while the speed rises", it_lasts_while_the_speed_rises)
-    sys.exit(report.end())
+    sys.exit(run_pytest(__file__))
