@@ -17,8 +17,7 @@ Leadership::Leadership(BrokerId self, Beginning beginning, Assignment assignment
       lag_time_max_(beginning.lag_time_max),
       silence_max_(beginning.silence_max),
       began_at_(beginning.now),
-      replicas_changed_at_(beginning.now),
-      first_log_start_(beginning.log_start),
+      start_(self, beginning.log_start, beginning.lag_time_max, beginning.now),
       acknowledged_end_(beginning.unacknowledged_from < 0 ? beginning.epoch_start : beginning.unacknowledged_from),
       synced_offset_(beginning.synced_offset),
       high_watermark_(beginning.high_watermark),
@@ -82,7 +81,7 @@ bool Leadership::CanServe(BrokerId id, int64_t offset) const {
 }
 
 void Leadership::SetAssignment(Assignment assignment) {
-  if (assignment.registered != assignment_.registered) replicas_changed_at_ = now_;
+  if (assignment.registered != assignment_.registered) start_.OnReplicasChanged(now_);
   assignment_ = std::move(assignment);
   Advance();
 }
@@ -97,7 +96,7 @@ void Leadership::OnState(const cluster::PartitionState& state) {
 void Leadership::SetState(cluster::PartitionState state) {
   for (auto& [id, follower] : followers_) follower.removed |= Contains(state_.isr, id) && !Contains(state.isr, id);
   state_ = std::move(state);
-  if (state_.start.has_value() && state_.start->RaisedTo(wanted_start_) == *state_.start) start_is_urgent_ = false;
+  start_.OnAgreed(state_.start);
   Advance();
 }
 
@@ -121,11 +120,6 @@ void Leadership::OnTime(absl::Duration now) {
 
 // ---- the start of the log ----
 
-void Leadership::WantStart(const AgreedStart& start, bool urgent) {
-  wanted_start_ = wanted_start_.RaisedTo(start);
-  start_is_urgent_ |= urgent && (!state_.start.has_value() || state_.start->RaisedTo(start) != *state_.start);
-}
-
 int64_t Leadership::StartOf(BrokerId id) const {
   const auto follower = followers_.find(id);
   const bool said = follower != followers_.end() && RegisteredNow(id, follower->second.czxid);
@@ -145,29 +139,9 @@ int64_t Leadership::low_watermark(int64_t own_start) const {
   return low;
 }
 
-// The lowest start in the ISR, so that a replica which has lost its first segments cannot set it. A replica outside the
-// ISR may have missed a deletion, so it counts only if the leader would otherwise decide alone.
-std::optional<int64_t> Leadership::FirstStart(absl::Duration now) const {
-  int64_t lowest = first_log_start_;
-  bool complete = true;
-  bool one_is_stuck = false;
-  for (const BrokerId id : state_.isr.size() > 1 ? state_.isr : assignment_.replicas) {
-    const int64_t start = id == self_ ? lowest : StartOf(id);
-    if (start >= 0) lowest = std::min(lowest, start);
-    complete &= start >= 0;
-    // A replica whose log ends before this one starts never says, and cannot fetch before there is a value.
-    one_is_stuck |= start < 0 && assignment_.registered.contains(id) && now - replicas_changed_at_ > lag_time_max_;
-  }
-  return complete || one_is_stuck ? std::optional(lowest) : std::nullopt;
-}
-
 std::optional<AgreedStart> Leadership::NextStart(absl::Duration now) const {
-  if (!assignment_.agrees_start) return state_.start;
-  if (state_.start.has_value()) return state_.start->RaisedTo(wanted_start_);
-  const std::optional<int64_t> first = FirstStart(now);
-  // What has expired or was deleted needs no other replica's word.
-  if (!first.has_value() && wanted_start_ == AgreedStart()) return std::nullopt;
-  return wanted_start_.RaisedTo({.offset = first.value_or(0)});
+  const auto start_of = [this](BrokerId id) { return StartOf(id); };
+  return start_.Next(state_, assignment_, start_of, now);
 }
 
 bool Leadership::OnlyMovesStart(cluster::PartitionState wanted) const {

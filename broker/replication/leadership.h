@@ -17,27 +17,11 @@
 #include "broker/cluster/cluster_image.h"
 #include "broker/model/agreed_start.h"
 #include "broker/model/ids.h"
+#include "broker/replication/assignment.h"
 #include "broker/replication/follower_progress.h"
+#include "broker/replication/start_proposal.h"
 
 namespace synod::broker::replication {
-
-using Registrations = std::map<BrokerId, Registration>;
-
-// The brokers that may hold the partition, as the image shows them now.
-struct Assignment {
-  std::vector<BrokerId> replicas;   // in order of preference
-  Registrations registered;         // of `replicas`, and of members of the in-sync set: those that are registered now
-  std::vector<BrokerId> leaving;    // of those: they stay in sync while they are, but do not join any more
-  int32_t min_insync_replicas = 1;  // effective: never more than there are replicas
-  // False: this epoch is not yet in the journal on the disk, so neither high watermark nor in-sync set may move (K10).
-  bool journaled = true;
-  std::vector<BrokerId> slow = {};  // whose log directory is slow (B23)
-  bool compares_logs = false;       // the feature is in force, so a state with one member says where it began (B26)
-  bool linked = false;              // only a link writes to the partition
-  bool agrees_start = false;        // the feature is in force, so the state says where the log starts (B39)
-  bool end_in_doubt = false;        // the leader's log may have been longer (B47)
-  bool replaceable = false;         // the leader is isolated and the sole member, and an eligible replica is not (B50)
-};
 
 class Leadership {
  public:
@@ -85,8 +69,8 @@ class Leadership {
   // An append was refused because the disk is full. The leader resigns if the others can go on without it (B12).
   void OnDiskFull(absl::Duration now);
   // The agreed start is to rise this far. Unless it is `urgent`, it only goes along with the next change.
-  void WantStart(const AgreedStart& start, bool urgent);
-  const AgreedStart& wanted_start() const { return wanted_start_; }
+  void WantStart(const AgreedStart& start, bool urgent) { start_.Raise(start, urgent, state_.start); }
+  const AgreedStart& wanted_start() const { return start_.wanted(); }
   // Notes for how long the followers have not fetched. Returns whether that may change the in-sync set.
   bool OnSilences(absl::FunctionRef<absl::Duration(BrokerId)> silence_of, absl::Duration now);
   // Time passes: who was about to join and is silent holds nobody up any longer.
@@ -125,7 +109,7 @@ class Leadership {
   // Whether BeginChange would give something that should not wait.
   bool WantsChange(int64_t leader_end, absl::Duration now) const {
     const std::optional<cluster::PartitionState> wanted = Wanted(leader_end, now);
-    return wanted.has_value() && (start_is_urgent_ || !state_.start.has_value() || !OnlyMovesStart(*wanted));
+    return wanted.has_value() && (start_.urgent() || !state_.start.has_value() || !OnlyMovesStart(*wanted));
   }
   // Whether it has a new agreed start to write, urgent or not.
   bool WantsToMoveStart(absl::Duration now) const { return NextStart(now) != state_.start; }
@@ -163,8 +147,6 @@ class Leadership {
   bool SuccessorIsReady() const;
   bool OnlyMovesStart(cluster::PartitionState wanted) const;
   std::optional<AgreedStart> NextStart(absl::Duration now) const;
-  // nullopt: a replica has yet to say where its log starts.
-  std::optional<int64_t> FirstStart(absl::Duration now) const;
   // -1 unless the replica has said it since it registered.
   int64_t StartOf(BrokerId id) const;
   // Without this replica, and without a leader: the controller chooses among the others.
@@ -208,10 +190,7 @@ class Leadership {
   const absl::Duration lag_time_max_;
   const absl::Duration silence_max_;
   const absl::Duration began_at_;
-  absl::Duration replicas_changed_at_;  // a broker registered or left, or this epoch began
-  const int64_t first_log_start_;
-  AgreedStart wanted_start_;
-  bool start_is_urgent_ = false;  // until the state has wanted_start_
+  StartProposal start_;
   bool damaged_ = false;
   int64_t last_damage_from_ = 0;
   bool disk_full_ = false;  // since the last append
