@@ -361,6 +361,9 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
   // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
   if (without.isr.size() == 1 && assignment_.compares_logs && committed > 0)
     without.alone_at = PositionAt(committed, kNoEpoch);
+  // A single heir without records may not have synced its directory yet. Losing it must not count as a loss (B10).
+  if (without.isr.size() == 1 && committed == 0 && epoch_start_ == 0 && !assignment_.end_in_doubt)
+    without.unused = true;
   return without;
 }
 

@@ -449,7 +449,8 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log()->end_offset(), now)) {
     // A sole member that loses its directory may have had records, so the partition would wait for an operator (B10).
-    if (leadership_->state().isr.size() > 1 && !log()->RequireDurableDirectory()) {
+    const bool has_followers = leadership_->state().isr.size() > 1 || leadership_->under_replicated();
+    if (has_followers && !log()->RequireDurableDirectory()) {
       Sync([this] { MaybeWantChange(); });
       return std::nullopt;
     }

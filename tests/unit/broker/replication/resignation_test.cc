@@ -33,6 +33,24 @@ TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
   EXPECT_EQ(resigned->alone_at, (cluster::LogPosition{kNoEpoch, 90}));
 }
 
+TEST_F(LeadershipTest, B10ASingleHeirGetsAnUnusedStateOnlyIfNothingWasEverCommitted) {
+  const auto resigns_as_unused = [this](int64_t epoch_start, int64_t fetched) {
+    Leadership leadership = Lead({kLeader, kN}, /*end=*/epoch_start, /*high_watermark=*/0);
+    leadership.OnAppended(epoch_start, At(1));
+    leadership.OnSynced(14);
+    Fetch(&leadership, kN, fetched, 14);
+    leadership.OnDamage(true);
+    const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(14, At(1));
+    EXPECT_EQ(Isr(resigned), Ids{kN});
+    return resigned.has_value() && resigned->unused;
+  };
+  EXPECT_TRUE(resigns_as_unused(/*epoch_start=*/0, /*fetched=*/0));
+  EXPECT_FALSE(resigns_as_unused(/*epoch_start=*/0, /*fetched=*/1)) << "this leader has committed a record";
+  EXPECT_FALSE(resigns_as_unused(/*epoch_start=*/5, /*fetched=*/0)) << "an earlier leader may have committed records";
+  assignment_.end_in_doubt = true;
+  EXPECT_FALSE(resigns_as_unused(/*epoch_start=*/0, /*fetched=*/0)) << "the log may have lost committed records";
+}
+
 TEST_F(LeadershipTest, DamagedLeaderResignsInFavourOfTheOthers) {
   Leadership leadership = Lead({kLeader, kN, kK});
   leadership.OnDamage(true);
