@@ -55,15 +55,17 @@ class Bench:
     def record(self, row, ensemble, value):
         self.results.setdefault(row, {}).setdefault(ensemble.name, []).append(value)
 
+    def warm_up(self, ensemble, mode):
+        minimum = min(self.options.warm_up, 2) if isinstance(ensemble, Synod) else self.options.warm_up
+        warming.until_steady(lambda seconds: self.load(ensemble, mode, "--warm-up", 0, "--seconds", seconds, quiet=True)["per_second"], minimum)
+
     # ---- phases ----
     def load_phase(self, ensemble, rows):
         """Throughput and latency of a warm ensemble that began empty."""
-        o = self.options
         ensemble.start_fresh()
         self.header(ensemble, "load")
-        warm_up = min(o.warm_up, 2) if isinstance(ensemble, Synod) else o.warm_up
         for mode in ("write", "read"):
-            warming.until_steady(lambda seconds: self.load(ensemble, mode, "--warm-up", 0, "--seconds", seconds, quiet=True)["per_second"], warm_up)
+            self.warm_up(ensemble, mode)
         watch = machine.Watch()
         self.measure(ensemble, rows)
         print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
@@ -116,7 +118,7 @@ class Bench:
     def gap_phase(self, ensemble, rows):
         ensemble.start_fresh()
         self.header(ensemble, "gaps, empty tree")
-        self.load(ensemble, "write", "--warm-up", 0, "--seconds", min(10, self.options.warm_up), quiet=True)
+        self.warm_up(ensemble, "write")
         for row in rows:
             for _ in range(self.options.trials if row == "kill" else max(1, self.options.trials // 2)):
                 self.gap(ensemble, row, row == "pause")
