@@ -338,7 +338,10 @@ bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* st
     const int64_t confirmed = CountedOffset(id, registered->second);
     if (confirmed < committed && !(confirmed < 0 && assignment_.replaceable && !damaged_)) continue;
     state->isr.push_back(id);
-    state->registrations[id] = {0, log_dir_id};  // as if it had restarted, so its log is compared
+    // One that could join the set is a member like any other, even if it has had to copy its log again (B10). The
+    // others count as restarted, so that their logs are compared.
+    const bool caught_up = confirmed >= 0 && MayJoin(id, followers_.at(id), /*leader_end=*/INT64_MAX);
+    state->registrations[id] = caught_up ? registered->second : Registration{0, log_dir_id};
   }
   return state->isr.size() > state_.isr.size();
 }

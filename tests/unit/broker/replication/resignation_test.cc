@@ -22,6 +22,22 @@ TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) 
   ASSERT_EQ(Isr(resigned), Ids{kN});
   EXPECT_EQ(resigned->leader, kNoBroker);
   EXPECT_EQ(resigned->alone_at.offset, 90);
+  EXPECT_EQ(resigned->registrations.at(kN).czxid, 0) << "an earlier leader may have committed more";
+}
+
+// Under another registration, a replica that had lost its directory would mark itself as lost again.
+TEST_F(LeadershipTest, B10AnEligibleHeirThatHasCaughtUpGetsItsPresentRegistration) {
+  assignment_.compares_logs = true;
+  Leadership leadership = Lead({kLeader});
+  cluster::PartitionState state = leadership.state();
+  state.eligible[kN] = assignment_.registered.at(kN).log_dir_id;
+  ++state.version;
+  leadership.OnState(state);
+  leadership.OnDamage(true);
+  Fetch(&leadership, kN, 100, 100);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_EQ(resigned->registrations.at(kN), assignment_.registered.at(kN));
 }
 
 TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
