@@ -13,6 +13,7 @@
 #include "broker/cluster/znode_layout.h"
 #include "broker/tools/cli/commands.h"
 #include "broker/tools/cli/ensemble_access.h"
+#include "broker/tools/cli/long_commands.h"
 #include "broker/tools/cli/recovery/election_preview.h"
 #include "coordinator/base/printable.h"
 #include "coordinator/base/status_macros.h"
@@ -151,7 +152,7 @@ int RecoverTopics(Environment& env, const RecoverOptions& o) {
   }
   const std::string brokers = kafka::BrokerNames({o.without.begin(), o.without.end()});
   const std::string question =
-      absl::StrCat("Recover ", topics.size(), " topics without ", brokers,
+      absl::StrCat("Recover ", Counted(topics.size(), "topic"), " without ", brokers,
                    "? Records that no other replica has are lost. Stop a broker that is only cut off first.");
   if (asks && !env.Confirm(question)) return env.Refuse("nothing was changed");
   for (const std::string& topic : topics) {
