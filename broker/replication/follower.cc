@@ -34,12 +34,15 @@ std::string Follower::Stall() const {
   if (refusal_ != nullptr) return refusal_;
   if (leader_error_ != ErrorCode::kNone)
     return absl::StrCat("gets ", std::string(ErrorCodeName(leader_error_)), " from its leader");
+  // It may have every record, and be unable to store a deletion.
+  if (partition_.directory()->log_files()->space()->full()) return "has no disk space left";
   const absl::Duration idle = surroundings_.clock->Monotonic() - advanced_at_;
   return idle < kStuckAfter ? "" : absl::StrCat("has received no records for ", absl::ToInt64Seconds(idle), " s");
 }
 
 void Follower::OnState(const cluster::PartitionState& state) {
   listed_in_sync_ = Contains(state.isr, surroundings_.options->id);
+  listed_eligible_ = state.eligible.contains(surroundings_.options->id);
   unclean_epoch_ = state.unclean_epoch;
   const cluster::BrokerInfo* const self = partition_.directory()->image().broker(surroundings_.options->id);
   const auto member = state.registrations.find(surroundings_.options->id);
@@ -63,10 +66,18 @@ bool Follower::IsReadable() const {
          log().damaged_from() < 0 && !partition_.broken();
 }
 
+// A bad segment is only replaced whole, and a truncation in its middle would have to read it. So it must be dropped if
+// it ends with records that the leader never had. A leader without gaps lacks no others.
+bool Follower::BadSegmentHasDiverged() const {
+  const cluster::BrokerInfo* const leader = partition_.directory()->image().broker(partition_.leader());
+  return leader != nullptr && leader->disks.gaps.replicas == 0 && !listed_eligible_ &&
+         replica_log_.damage().repair().LeaderLacksBadSegment();
+}
+
 void Follower::CutDamage() {
   const int64_t damaged = replica_log_.damage().lost_from();
-  if (damaged < 0 || replica_log_.damage().repair().IsInForce() || !cluster::MayTruncateToRepair(listed_in_sync_))
-    return;
+  if (damaged < 0 || !cluster::MayTruncateToRepair(listed_in_sync_)) return;
+  if (replica_log_.damage().repair().IsInForce() && !BadSegmentHasDiverged()) return;
   if (!partition_.directory()->is_open() || !replica_log_.SetAside(damaged)) return;
   surroundings_.events->Add({partition_.name().ToString(), "truncating the log (corrupt records)",
                              absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),

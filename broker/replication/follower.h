@@ -40,7 +40,7 @@ class Follower {
   void OnState(const cluster::PartitionState& state);
   // The replica begins to follow or to lead in an epoch.
   void OnNewRole();
-  // Only in a mixed cluster: truncates at the first damage, unless the ISR counts on this replica.
+  // Truncates at the first damage if no repair in place is possible, unless the state counts on this replica.
   void CutDamage();
 
   // Where to go on, as the next Fetch tells it. Only when the log is synced to its end (Partition::IsSynced).
@@ -67,6 +67,7 @@ class Follower {
  private:
   log::PartitionLog& log() const { return *replica_log_.log(); }
   void ConfirmEnd();
+  bool BadSegmentHasDiverged() const;
   Taken TakeAnswer(const Answer& answer, ReceiveBuffer* buffer);
   Taken TakeRecords(const OwnedBytes& records);
   Taken TakeDivergence(const Answer& answer);
@@ -77,6 +78,7 @@ class Follower {
   ReplicaLog& replica_log_;
   Surroundings& surroundings_;
   bool listed_in_sync_ = false;           // the state counts on this replica
+  bool listed_eligible_ = false;          // the state takes its log for complete (B31)
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // as the state says
   LeaderEpoch agreed_in_ = kNoEpoch;
   LeaderEpoch admitted_in_ = kNoEpoch;  // the state of this epoch lists it with its present registration

@@ -144,6 +144,8 @@ void LogDamage::OnReread(const Reread& reread, bool leader_has_it) {
 // lost. They are few, and mostly in memory: the disk is waited for.
 bool LogDamage::ProveOldRecords() {
   log::PartitionLog& log = *partition_.log();
+  const std::optional<log::UnreadableSegment> unreadable = log.unreadable_segment();
+  if (unreadable.has_value() && unreadable->end_offset > partition_.high_watermark()) return false;
   std::string records;
   for (int64_t next = partition_.high_watermark(); next < unproven_end_;) {
     records.clear();

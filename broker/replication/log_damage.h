@@ -53,8 +53,8 @@ class LogDamage {
   // The log was truncated or replaced, so what was found out about its segments no longer holds.
   void Reset();
 
-  // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a shortage or a
-  // read error prevented it, or that damage is still being repaired.
+  // Reads what the log had at the start and nobody else may have, so that damage there is known. False: a shortage
+  // prevented it, uncommitted records have a read error, or that damage is still being repaired.
   bool ProveOldRecords();
 
  private:

@@ -460,7 +460,8 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
     const char* cause = isolated_ ? "its followers cannot reach it" : "the disk is full";
-    if (replica_log_.damage().from() >= 0) cause = "the log is corrupt";
+    if (replica_log_.damage().from() >= 0)
+      cause = replica_log_.damage().has_bad_segment() ? "a segment is unreadable" : "the log is corrupt";
     surroundings_->events->Add({name_.ToString(), absl::StrCat("resigning as leader (", cause, ")"), "", true});
   }
   return next;

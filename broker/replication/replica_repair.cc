@@ -224,6 +224,15 @@ bool ReplicaRepair::IsPendingFrom(int64_t offset) const {
   return false;
 }
 
+bool ReplicaRepair::LeaderLacksBadSegment() const {
+  const auto segment = partition_.damage().gave_up_segment() ? log().unreadable_segment() : std::nullopt;
+  if (!segment.has_value()) return false;
+  return std::ranges::any_of(gaps_, [&](const Gap& gap) {
+    return gap.range.from == std::max(segment->base_offset, log().start_offset()) &&
+           !Contains(gap.unheard, partition_.leader()) && HasLasted(gap);
+  });
+}
+
 bool ReplicaRepair::HasLasted(const Gap& gap) const {
   const cluster::PartitionInfo* const info = partition_.directory()->image().partition(partition_.name());
   if (info == nullptr) return false;

@@ -55,6 +55,8 @@ class ReplicaRepair {
   std::optional<Gap> GapAt(int64_t offset) const;
   // Some damage from `offset` on may still be repaired soon.
   bool IsPendingFrom(int64_t offset) const;
+  // No replica has supplied the segment that was given up, and the leader has said for a while that it lacks it.
+  bool LeaderLacksBadSegment() const;
   // Every replica has said for a while that it lacks the records. Another that is being repaired itself gets that long.
   bool IsLost(const Gap& gap) const { return gap.unheard.empty() && HasLasted(gap); }
   // The batch with which a follower passes the gap at `offset`; empty if it must wait.

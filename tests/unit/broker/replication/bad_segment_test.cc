@@ -1,0 +1,84 @@
+// B27: a leader whose last segment has a bad sector, and holds a record that its followers lack.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "broker/cluster/features.h"
+#include "broker/cluster/znode_codec.h"
+#include "broker/cluster/znode_layout.h"
+#include "broker/log/read_error.h"
+#include "tests/support/replica_cluster.h"
+
+namespace synod::broker::replication {
+namespace {
+
+class BadSegmentTest : public ::testing::Test {
+ protected:
+  static BrokerOptions Options() {
+    BrokerOptions options;
+    options.topic_defaults = {{"min.insync.replicas", "1"}};
+    options.replica_lag_time_max = absl::Seconds(2);
+    options.scrub_interval = absl::ZeroDuration();
+    return options;
+  }
+  // Broker 2 fetches nothing more until its syncs are released.
+  void SetUp() override {
+    cluster::Write features = cluster::Write::Put(
+        std::string(cluster::kFeaturesPath),
+        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
+                                 std::string(cluster::kGapsFeature)}));
+    features.make_parents = true;
+    cluster_.ensemble.Commit({features});
+    cluster_.UseRealElections();
+    cluster_.CreateTopic("t", {1, 2});
+    cluster_.Run(absl::Seconds(1));
+    cluster_.Send("committed");
+    cluster_.Run(absl::Seconds(1));
+    cluster_.at(2).syncs.Hold();
+    cluster_.Send("copied");
+    cluster_.Run(absl::Milliseconds(50));
+    last_ = cluster_.Send("only on the leader");
+    cluster_.Run(absl::Milliseconds(50));
+    ASSERT_EQ(cluster_.Replica(2)->log()->end_offset(), 2);
+  }
+  void BreakTheLeadersSegment() {
+    cluster_.disk(1).BreakSector("/data/t-0/00000000000000000000.log", 0);
+    log::PartitionLog& log = *cluster_.Replica(1)->log();
+    std::string out;
+    log.DistrustPageCache();
+    ASSERT_TRUE(log::IsReadError(log.Read(0, 1, 4000, true, &out).status()));
+    cluster_.Replica(1)->CheckInSync();
+  }
+  bool HandsOver() {
+    return cluster_.RunUntil([&] { return cluster_.State()->leader == BrokerId(2); });
+  }
+
+  ReplicaCluster cluster_{1, 2, Options()};
+  std::shared_ptr<ReplicaCluster::Sent> last_;
+};
+
+TEST_F(BadSegmentTest, TheLeaderDoesNotCommitAloneWhatItCannotRead) {
+  // The follower's lag reaches its limit before the read error has lasted that long.
+  cluster_.Run(absl::Milliseconds(1500));
+  BreakTheLeadersSegment();
+  EXPECT_TRUE(HandsOver());
+  EXPECT_FALSE(last_->acknowledged());
+}
+
+TEST_F(BadSegmentTest, TheFormerLeaderReplacesTheSegmentAlthoughItsEndHasDiverged) {
+  BreakTheLeadersSegment();
+  ASSERT_TRUE(HandsOver());
+  cluster_.at(2).syncs.Release();
+  cluster_.Run(absl::Milliseconds(500));
+  cluster_.Send("from the new leader");
+  cluster_.Run(absl::Seconds(30));
+  ASSERT_EQ(cluster_.State()->isr.size(), 2u);
+  EXPECT_EQ(cluster_.Log(1),
+            (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
+}
+
+}  // namespace
+}  // namespace synod::broker::replication
