@@ -132,6 +132,8 @@ void RangeFetch::OnLacking(int64_t to) {
   if (log().repair().draft() != Draft::kOpen) return End({Result::kLacks, std::min(to, range_.to)});
   if (const absl::Status status = log().repair().CompleteDraft(); !status.ok()) {
     log().repair().DropDraft();
+    // The rest of a bad segment cannot be kept, so a part of it is as good as nothing.
+    if (log::IsReadError(status) && partition_.damage().gave_up_segment()) return End({Result::kLacks, range_.to});
     return OnRefused(status);
   }
   AwaitInstall();
