@@ -98,31 +98,55 @@ TEST_F(StatedLimitsTest, B39ADeletionThatALoneLeaderOfRelease05AppliedIsUndone) 
   EXPECT_EQ(cluster_.Log(2), written_);
 }
 
-// Nothing tells this from a sole member that has committed records and then lost its directory.
-TEST_F(StatedLimitsTest, B10ASoleMemberThatNeverHadADirectoryLeavesTheChoiceToAnOperator) {
-  cluster_.at(2).store->HoldImage(true);
-  cluster_.CreateTopic("new", {1, 2});
+// Broker 1 resigns to broker 2, which crashes before it has created its directory.
+class SoleHeirTest : public ::testing::Test {
+ protected:
+  void Produce(const std::vector<int32_t>& replicas) {
+    cluster_.UseRealElections();
+    cluster_.Run(absl::Seconds(1));
+    cluster_.at(2).store->HoldImage(true);
+    cluster_.CreateTopic("t", replicas);
+    cluster_.Run(absl::Milliseconds(100));
+    for (const std::string& value : {std::string("not committed"), std::string(1000, 'x')}) cluster_.Send(value);
+    cluster_.Run(absl::Milliseconds(100));
+  }
+  void ResignAndCrashTheHeir() {
+    cluster_.disk(1).FlipBit("/data/t-0/00000000000000000000.log", 500, 0);
+    Partition* const first = cluster_.Replica(1);
+    first->log()->DistrustPageCache();
+    std::string out;
+    ASSERT_TRUE(absl::IsDataLoss(first->log()->Read(1, 2, 4000, true, &out).status()));
+    first->CheckInSync();
+    ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->leader == BrokerId(2); }));
+    ASSERT_EQ(cluster_.State()->isr.size(), 1U);
+    cluster_.Crash(2);
+    ASSERT_FALSE(cluster_.disk(2).IsDirectory("/data/t-0"));
+    cluster_.Start(2);
+    cluster_.Run(absl::Seconds(10));
+  }
+
+  ReplicaCluster cluster_;
+};
+
+TEST_F(SoleHeirTest, B10ThePartitionGoesOnIfItsFirstLeaderCommittedNothing) {
+  Produce({1, 2});
+  ResignAndCrashTheHeir();
+  EXPECT_EQ(cluster_.State()->isr.size(), 2U);
+  EXPECT_NE(cluster_.State()->leader, kNoBroker);
+}
+
+// Broker 1 cannot know what broker 3 has committed, so nothing tells this from an heir that has lost records.
+TEST_F(SoleHeirTest, B10AfterAnEarlierLeaderTheChoiceIsLeftToAnOperator) {
+  Produce({3, 1, 2});
+  cluster_.Crash(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->leader == BrokerId(1); }));
   cluster_.Run(absl::Milliseconds(100));
-  for (const std::string& value : {std::string("not committed"), std::string(1000, 'x')})
-    cluster_.Send(value, /*acks=*/-1, /*broker=*/1, "new");
-  cluster_.Run(absl::Milliseconds(100));
-  // The leader resigns.
-  cluster_.disk(1).FlipBit("/data/new-0/00000000000000000000.log", 500, 0);
-  Partition* const first = cluster_.Replica(1, "new");
-  first->log()->DistrustPageCache();
-  std::string out;
-  ASSERT_TRUE(absl::IsDataLoss(first->log()->Read(1, 2, 4000, true, &out).status()));
-  first->CheckInSync();
-  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State("new")->leader == BrokerId(2); }));
-  ASSERT_EQ(cluster_.State("new")->isr.size(), 1U);
-  cluster_.Crash(2);
-  ASSERT_FALSE(cluster_.disk(2).IsDirectory("/data/new-0"));
-  cluster_.Start(2);
-  cluster_.Run(absl::Seconds(10));
-  EXPECT_EQ(cluster_.State("new")->leader, kNoBroker);
+  ResignAndCrashTheHeir();
+  EXPECT_EQ(cluster_.State()->leader, kNoBroker);
   cluster_.UseRealElections(/*unclean=*/true);
   cluster_.Run(absl::Seconds(10));
-  for (const int32_t id : {1, 2}) EXPECT_EQ(cluster_.Log(id, "new"), (Records{{0, "not committed"}})) << id;
+  for (const int32_t id : {1, 2})
+    EXPECT_EQ(cluster_.Log(id), (std::map<int64_t, std::string>{{0, "not committed"}})) << id;
 }
 
 }  // namespace
