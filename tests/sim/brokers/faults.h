@@ -66,7 +66,8 @@ class BrokerFaults {
   void Spoil(SimBroker& broker);
   // faults_directories.cc
   void StrikeDirectory();
-  void Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name);
+  // The trouble lasts for up to `stretch` times four seconds.
+  void Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name, int64_t stretch = 1);
   void FailReads(SimBroker& broker, SimVolume& volume);
   void FailOnce(SimBroker& broker, SimVolume& volume);
   void MoveReplicas(SimBroker& broker, SimVolume& target);

@@ -53,13 +53,15 @@ void BrokerFaults::StrikeDirectory() {
   }
 }
 
-void BrokerFaults::Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name) {
+void BrokerFaults::Disturb(SimBroker& broker, SimVolume& volume, SimVolume::Trouble trouble, const char* name,
+                           int64_t stretch) {
   if (volume.trouble() != SimVolume::Trouble::kNone) return;
   ++Count(absl::StrCat(name, " directories"));
   say_(absl::StrCat(volume.path(), " is ", name));
   broker.ExpectClosedLogs();
   volume.Begin(trouble);
-  world_->At(absl::Milliseconds(random_.Between(10, random_.OneIn(3) ? 200 : 4000)), [this, &broker, &volume] {
+  const absl::Duration lasts = stretch * absl::Milliseconds(random_.Between(10, random_.OneIn(3) ? 200 : 4000));
+  world_->At(lasts, [this, &broker, &volume] {
     say_(volume.path() + " heals");
     broker.Heal(volume);
   });
@@ -79,7 +81,9 @@ void BrokerFaults::FailReads(SimBroker& broker, SimVolume& volume) {
     for (const auto& disk : each->volumes()) {
       if ((!shared && disk.get() != &volume) || disk->trouble() != SimVolume::Trouble::kNone) continue;
       disk->ChooseReadErrors(errors);
-      Disturb(*each, *disk, SimVolume::Trouble::kUnreadable, "unreadable");
+      // A replica drops a bad segment only after twice the lag time (B44).
+      const bool bad_segments = !shared && errors.suffix == ".log";
+      Disturb(*each, *disk, SimVolume::Trouble::kUnreadable, "unreadable", /*stretch=*/bad_segments ? 4 : 1);
     }
   }
 }
