@@ -170,17 +170,18 @@ void ShareChecker::SeeFinished(const PartitionId& id, int64_t offset, const Prog
     row.fate = Fate::kGivenUp;
     return Count("shared records given up", row.finishing.empty() ? 1 : 0);
   }
+  const bool trimmed = NameOf(id).topic == kTrimmedTopic;
+  const bool kept = trimmed && std::ranges::any_of(*parts_.brokers, [&](const auto& host) {
+                      const broker::replication::Partition* const replica = host->Find(NameOf(id));
+                      return replica != nullptr && replica->role() == broker::replication::Partition::Role::kLeader &&
+                             replica->epoch() == after.leader_epoch && offset >= replica->log()->start_offset();
+                    });
+  row.may_be_deleted = trimmed && !kept && after.deleted > before.deleted;
   row.fate = row.finishing.empty() ? Fate::kSkipped : Fate::kAcknowledged;
   if (row.fate == Fate::kAcknowledged) return;
   Count("offsets skipped by share groups");
   // This topic's records will be gone before JudgeLogs can see them.
-  if (NameOf(id).topic != kTrimmedTopic) return;
-  for (const auto& host : *parts_.brokers) {
-    const broker::replication::Partition* const replica = host->Find(NameOf(id));
-    if (replica != nullptr && replica->role() == broker::replication::Partition::Role::kLeader &&
-        replica->epoch() == after.leader_epoch && offset >= replica->log()->start_offset())
-      Violated(id, offset, "was finished without an acknowledgement, above the log's start (Q3)");
-  }
+  if (kept) Violated(id, offset, "was finished without an acknowledgement, above the log's start (Q3)");
 }
 
 // ---- workers ----
@@ -253,8 +254,8 @@ void ShareChecker::OnAcknowledged(const Sent& sent, const LentRecord& lent, AckT
   if (!finishes) return;
   Count(type == AckType::kGap ? "gaps acknowledged" : "acknowledgements confirmed");
   row.confirmed_at = std::min(row.confirmed_at, parts_.world->now());
-  // A late rejection is confirmed too, if another worker has finished the record.
-  if (type == AckType::kReject && !plan_.dead_letter_topic.empty() && !row.may_have_letter &&
+  // As in Kafka, a late rejection is confirmed too, if another worker or a deletion has finished the record.
+  if (type == AckType::kReject && !plan_.dead_letter_topic.empty() && !row.may_have_letter && !row.may_be_deleted &&
       row.finishing.size() == 1 && row.fate == Fate::kAcknowledged)
     Violated(lent.id, lent.offset, "was rejected without a letter (Q8)");
   if (StoredCount(partition.stored, lent.offset) != Progress::kFinished)

@@ -108,6 +108,7 @@ class ShareChecker {
     std::optional<Lock> lock;
     Fate fate = Fate::kOpen;  // when it was last stored as finished
     bool may_have_letter = false, needs_letter = false;
+    bool may_be_deleted = false;  // the write that finished it counted deleted records, and it may be one
   };
   struct Partition {
     Progress stored;
