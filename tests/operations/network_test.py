@@ -95,7 +95,7 @@ def test_a_leader_that_no_follower_reaches_hands_over_and_lists_what_it_alone_ac
     # The report names the registration that it means, so that it does not count against the broker's next one.
     report = json.loads(site.synod("get", f"/brokers/ids/{new.id}").stdout)["disks"]
     registered = json.loads(site.synod("--json", "stat", f"/brokers/ids/{old.id}").stdout)
-    assert report["unreachable_czxid"] == int(registered["czxid"])
+    assert report["unreachable_czxid"] == registered["stat"]["czxid"]
     assert "the disk is full" not in old.log()
     [loss] = map(json.loads, wait(lambda: site.synod("--json", "loss", "list").stdout, "the loss is listed").splitlines())
     assert "acks=1" in loss["reason"] and [(each["from_offset"], each["end_offset"]) for each in loss["partitions"]] == [(1, 2)]
