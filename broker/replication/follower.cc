@@ -1,6 +1,7 @@
 #include "broker/replication/follower.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -66,12 +67,19 @@ bool Follower::IsReadable() const {
          log().damaged_from() < 0 && !partition_.broken();
 }
 
+// The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
+bool Follower::MayBeAcknowledgedFrom(int64_t offset) const {
+  return log().last_epoch() < unclean_epoch_ || offset < partition_.high_watermark() ||
+         partition_.AcknowledgedInIsolation(offset);
+}
+
 // A bad segment is only replaced whole, and a truncation in its middle would have to read it. So it must be dropped if
-// it ends with records that the leader never had. A leader without gaps lacks no others.
+// it ends with records that the leader never had. It cannot be set aside, so it stays if it may be the last copy.
 bool Follower::BadSegmentHasDiverged() const {
+  const std::optional<int64_t> from = replica_log_.damage().repair().LeaderLacksBadSegmentFrom();
   const cluster::BrokerInfo* const leader = partition_.directory()->image().broker(partition_.leader());
-  return leader != nullptr && leader->disks.gaps.replicas == 0 && !listed_eligible_ &&
-         replica_log_.damage().repair().LeaderLacksBadSegment();
+  return from.has_value() && !MayBeAcknowledgedFrom(*from) && !listed_eligible_ && leader != nullptr &&
+         leader->disks.gaps.replicas == 0;
 }
 
 void Follower::CutDamage() {
@@ -197,13 +205,11 @@ Taken Follower::TakeRecords(const OwnedBytes& records) {
 Taken Follower::TakeDivergence(const Answer& answer) {
   const int64_t end_offset = answer.diverging_epoch->end_offset;
   const int64_t to = CommonEnd(log(), LeaderEpoch(answer.diverging_epoch->epoch), end_offset);
-  // The high watermark lags, most of all after a crash. It is enough only if the leader was in sync.
   const bool unclean = log().last_epoch() < unclean_epoch_;
   // A leader that copied a compacted log does not know the epochs of which no record is left.
   diverged_by_compaction_ =
       !unclean && answer.compacted_offset >= partition_.high_watermark() && to < partition_.high_watermark();
-  if ((unclean || to < partition_.high_watermark() || partition_.AcknowledgedInIsolation(to)) &&
-      !replica_log_.SetAside(to)) {
+  if (MayBeAcknowledgedFrom(to) && !replica_log_.SetAside(to)) {
     refusal_ = "is copying the records that its leader lacks to quarantine";
     return Taken::kRefused;
   }

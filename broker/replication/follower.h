@@ -67,6 +67,8 @@ class Follower {
  private:
   log::PartitionLog& log() const { return *replica_log_.log(); }
   void ConfirmEnd();
+  // Whether the records from `offset` on must be set aside before they are truncated (B28).
+  bool MayBeAcknowledgedFrom(int64_t offset) const;
   bool BadSegmentHasDiverged() const;
   Taken TakeAnswer(const Answer& answer, ReceiveBuffer* buffer);
   Taken TakeRecords(const OwnedBytes& records);

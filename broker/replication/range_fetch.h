@@ -42,6 +42,8 @@ class RangeFetch {
   void Fill(const log::OffsetRange& gap, Done done);
   // `done` is dropped.
   void Cancel();
+  // How far the last source delivered records of this log's history, whether or not they were kept.
+  int64_t delivered_to() const { return next_; }
 
  private:
   using Answer = protocol::ReadRangeResponse;

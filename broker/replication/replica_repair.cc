@@ -132,6 +132,7 @@ void ReplicaRepair::OnFetched(BrokerId source, const RangeFetch::Outcome& outcom
           kPauseAfterChange, round_->Bind([this] { partition_.Sync(round_->Bind([this] { NextRange(); })); }));
     case RangeFetch::Result::kLacks:
       std::erase(gap_.unheard, source);
+      if (source == partition_.leader()) gap_.leader_has_to = fetch_.delivered_to();
       gap_.range.to = std::min(gap_.range.to, outcome.lacks_to);
       break;
     case RangeFetch::Result::kFailed:
@@ -224,13 +225,15 @@ bool ReplicaRepair::IsPendingFrom(int64_t offset) const {
   return false;
 }
 
-bool ReplicaRepair::LeaderLacksBadSegment() const {
+std::optional<int64_t> ReplicaRepair::LeaderLacksBadSegmentFrom() const {
   const auto segment = partition_.damage().gave_up_segment() ? log().unreadable_segment() : std::nullopt;
-  if (!segment.has_value()) return false;
-  return std::ranges::any_of(gaps_, [&](const Gap& gap) {
-    return gap.range.from == std::max(segment->base_offset, log().start_offset()) &&
-           !Contains(gap.unheard, partition_.leader()) && HasLasted(gap);
-  });
+  if (!segment.has_value()) return std::nullopt;
+  for (const Gap& gap : gaps_) {
+    const bool is_segment = gap.range.from == std::max(segment->base_offset, log().start_offset());
+    if (is_segment && gap.leader_has_to >= 0 && !Contains(gap.unheard, partition_.leader()) && HasLasted(gap))
+      return gap.leader_has_to;
+  }
+  return std::nullopt;
 }
 
 bool ReplicaRepair::HasLasted(const Gap& gap) const {

@@ -21,6 +21,7 @@ struct Gap {
   log::OffsetRange range;
   std::vector<BrokerId> unheard;  // replicas that may have it: they are absent, or have not said that they lack it
   absl::Duration since;           // when `unheard` last changed
+  int64_t leader_has_to = -1;     // where the leader's copy of it ends; -1: the leader has not said that it lacks any
 };
 
 // Owned by LogDamage. Loop thread only.
@@ -55,8 +56,8 @@ class ReplicaRepair {
   std::optional<Gap> GapAt(int64_t offset) const;
   // Some damage from `offset` on may still be repaired soon.
   bool IsPendingFrom(int64_t offset) const;
-  // No replica has supplied the segment that was given up, and the leader has said for a while that it lacks it.
-  bool LeaderLacksBadSegment() const;
+  // If no replica has supplied the segment that was given up for a while: the offset from which the leader lacks it.
+  std::optional<int64_t> LeaderLacksBadSegmentFrom() const;
   // Every replica has said for a while that it lacks the records. Another that is being repaired itself gets that long.
   bool IsLost(const Gap& gap) const { return gap.unheard.empty() && HasLasted(gap); }
   // The batch with which a follower passes the gap at `offset`; empty if it must wait.

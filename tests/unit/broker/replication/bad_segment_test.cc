@@ -80,5 +80,23 @@ TEST_F(BadSegmentTest, TheFormerLeaderReplacesTheSegmentAlthoughItsEndHasDiverge
             (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
 }
 
+// The segment may become readable again, and nothing else has that record (B28).
+TEST_F(BadSegmentTest, ItIsKeptIfTheLeaderLacksACommittedRecordOfIt) {
+  ASSERT_TRUE(cluster_.RunUntil([&] { return last_->answered; }) && last_->acknowledged());
+  BreakTheLeadersSegment();
+  cluster_.at(2).syncs.Release();
+  cluster_.SetControllerAway(true);
+  cluster::PartitionState state = *cluster_.State();
+  state.leader = BrokerId(2);
+  state.leader_epoch = state.leader_epoch + 1;
+  state.isr = {state.leader};
+  state.registrations = {{state.leader, cluster_.at(2).registration}};
+  cluster_.ensemble.Commit(
+      {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  cluster_.Run(absl::Seconds(30));
+  ASSERT_EQ(cluster_.Replica(2)->log()->end_offset(), 2);
+  EXPECT_EQ(cluster_.Replica(1)->log()->end_offset(), 3);
+}
+
 }  // namespace
 }  // namespace synod::broker::replication
