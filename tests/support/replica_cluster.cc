@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/cluster/features.h"
 #include "broker/cluster/znode_codec.h"
 #include "broker/cluster/znode_layout.h"
 #include "broker/controller/election.h"
@@ -229,6 +228,12 @@ void ReplicaCluster::UseRealElections(bool unclean) {
   real_elections_ = true;
   unclean_ = unclean;
   Control();
+}
+
+void ReplicaCluster::SetFeatures(const cluster::Features& features) {
+  cluster::Write write = cluster::Write::Put(std::string(cluster::kFeaturesPath), cluster::EncodeFeatures(features));
+  write.make_parents = true;
+  ASSERT_EQ(ensemble.Commit({write}).result, cluster::WriteResult::kDone);
 }
 
 void ReplicaCluster::Control() {

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/cluster/topic_config.h"
 #include "broker/handlers/records/fetch.h"
 #include "broker/handlers/records/log_offsets.h"
@@ -130,6 +131,8 @@ class ReplicaCluster {
   void ReplaceLeaderUnseen(int32_t successor);
   // States after the first are those of controller/election.h.
   void UseRealElections(bool unclean = false);
+  // Puts exactly these features in force.
+  void SetFeatures(const cluster::Features& features);
 
   // ---- clients ----
   struct Sent {

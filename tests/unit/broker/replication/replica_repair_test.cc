@@ -8,8 +8,6 @@
 
 #include "absl/strings/str_format.h"
 #include "broker/cluster/features.h"
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/model/record_batch.h"
 #include "broker/replication/log_damage.h"
@@ -32,12 +30,8 @@ class ReplicaRepairTest : public ::testing::Test {
     return options;
   }
   void SetUp() override {
-    cluster::Write features = cluster::Write::Put(
-        std::string(cluster::kFeaturesPath),
-        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
-                                 std::string(cluster::kGapsFeature)}));
-    features.make_parents = true;
-    cluster_.ensemble.Commit({features});
+    cluster_.SetFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
+                          std::string(cluster::kGapsFeature)});
     cluster_.UseRealElections();
     cluster_.CreateTopic("t", {1, 2, 3});
     cluster_.Run(absl::Seconds(1));

@@ -7,8 +7,6 @@
 #include <vector>
 
 #include "broker/cluster/features.h"
-#include "broker/cluster/znode_codec.h"
-#include "broker/cluster/znode_layout.h"
 #include "broker/replication/quarantine/quarantine.h"
 #include "tests/support/replica_cluster.h"
 
@@ -85,10 +83,7 @@ TEST_F(StatedLimitsTest, B39ADeletionThatALoneLeaderOfRelease05AppliedIsUndone) 
   const std::vector<std::string> marks = cluster_.disk(1).Files("/data/t-0/start.");  // release 0.5 writes none
   ASSERT_EQ(marks.size(), 1U);
   ASSERT_TRUE(cluster_.disk(1).Remove(marks[0]).ok());
-  cluster::Write features = cluster::Write::Put(std::string(cluster::kFeaturesPath),
-                                                cluster::EncodeFeatures({std::string(cluster::kAgreedStartFeature)}));
-  features.make_parents = true;
-  cluster_.ensemble.Commit({features});
+  cluster_.SetFeatures({std::string(cluster::kAgreedStartFeature)});
   for (const int32_t id : {1, 2}) cluster_.Start(id);
   ASSERT_TRUE(InSync(2));
   cluster_.Run(absl::Seconds(10));
