@@ -78,20 +78,24 @@ bool Follower::MayBeAcknowledgedFrom(int64_t offset) const {
 bool Follower::BadSegmentHasDiverged() const {
   const std::optional<int64_t> from = replica_log_.damage().repair().LeaderLacksBadSegmentFrom();
   const cluster::BrokerInfo* const leader = partition_.directory()->image().broker(partition_.leader());
-  return from.has_value() && !MayBeAcknowledgedFrom(*from) && !listed_eligible_ && leader != nullptr &&
-         leader->disks.gaps.replicas == 0;
+  return from.has_value() && !MayBeAcknowledgedFrom(*from) && leader != nullptr && leader->disks.gaps.replicas == 0;
 }
 
 void Follower::CutDamage() {
   const int64_t damaged = replica_log_.damage().lost_from();
   if (damaged < 0 || !cluster::MayTruncateToRepair(listed_in_sync_)) return;
-  if (replica_log_.damage().repair().IsInForce() && !BadSegmentHasDiverged()) return;
+  const bool repairs_in_place = replica_log_.damage().repair().IsInForce();
+  if (repairs_in_place && !BadSegmentHasDiverged()) return;
   if (!partition_.directory()->is_open() || !replica_log_.SetAside(damaged)) return;
-  surroundings_.events->Add({partition_.name().ToString(), "truncating the log (corrupt records)",
+  const char* const cause = replica_log_.damage().gave_up_segment() ? "a segment is unreadable" : "corrupt records";
+  surroundings_.events->Add({partition_.name().ToString(), absl::StrCat("truncating the log (", cause, ")"),
                              absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                              true});
+  if (!replica_log_.TruncateTo(damaged)) return;
+  // The state goes on naming this log as complete, so an election must learn from its report that it is not (B47).
+  if (repairs_in_place && listed_eligible_) log().SetEndInDoubt(true);
   // Restoring the transactions may reveal earlier damage.
-  if (replica_log_.TruncateTo(damaged) && log().damaged_from() < damaged) CutDamage();
+  if (log().damaged_from() < damaged) CutDamage();
 }
 
 protocol::FetchRequest::Topics::Partitions Follower::NextFetch() const {

@@ -346,6 +346,22 @@ bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* st
   return state->isr.size() > state_.isr.size();
 }
 
+void Leadership::NoteSingleHeir(int64_t committed, cluster::PartitionState* state) const {
+  // Otherwise an earlier leader may have committed more.
+  const bool is_all = committed >= epoch_start_ && !assignment_.end_in_doubt;
+  // An heir without records may not have synced its directory yet. Losing it must not count as a loss (B10).
+  state->unused |= committed == 0 && is_all;
+  if (committed == 0 || !assignment_.compares_logs) return;
+  // The heir may have restarted with an outdated log (B26). It need not have what is not committed.
+  state->alone_at = PositionAt(committed, is_all ? epoch_before_ : kNoEpoch);
+  // The heir commits nothing alone, so the others stay complete, and can lead if it fails (B31).
+  if (!is_all || assignment_.min_insync_replicas < 2) return;
+  state->eligible = state_.eligible;
+  if (IsReplica(self_)) state->eligible[self_] = state_.registrations.at(self_).log_dir_id;
+  state->eligible.erase(state->isr.front());
+  if (!state->eligible.empty()) state->eligible_offset = committed;
+}
+
 std::optional<cluster::PartitionState> Leadership::Resignation() const {
   // Without a comparison of logs, nothing else makes a shortened log wait for a member that is absent.
   const bool awaits_absent = assignment_.end_in_doubt && !assignment_.compares_logs;
@@ -361,12 +377,7 @@ std::optional<cluster::PartitionState> Leadership::Resignation() const {
   without.eligible.clear();
   without.eligible_offset = 0;
   without.alone_at = {};
-  // A single heir may have restarted with an outdated log (B26). It need not have what is not committed.
-  if (without.isr.size() == 1 && assignment_.compares_logs && committed > 0)
-    without.alone_at = PositionAt(committed, kNoEpoch);
-  // A single heir without records may not have synced its directory yet. Losing it must not count as a loss (B10).
-  if (without.isr.size() == 1 && committed == 0 && epoch_start_ == 0 && !assignment_.end_in_doubt)
-    without.unused = true;
+  if (without.isr.size() == 1) NoteSingleHeir(committed, &without);
   return without;
 }
 

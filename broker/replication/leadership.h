@@ -153,6 +153,8 @@ class Leadership {
   std::optional<cluster::PartitionState> Resignation() const;
   // Makes members of the eligible replicas that have fetched up to `committed`. False: there is none.
   bool AddEligibleHeirs(int64_t committed, cluster::PartitionState* state) const;
+  // Adds what a resignation must store if it leaves one member.
+  void NoteSingleHeir(int64_t committed, cluster::PartitionState* state) const;
   // Enough other members are there to take writes, and they have the whole log.
   bool OthersCanGoOn(int64_t leader_end) const;
   // A replica, registered as the state says, and not about to leave; in the last two this replica may be as bad.

@@ -56,6 +56,7 @@
   X(commit_past_zero)       /* a stored position of 0 that is in flight does not hold the high watermark */ \
   X(no_eligible) \
   X(commit_while_eligible) \
+  X(eligible_below_epoch_start) /* a resigning leader stays eligible although its high watermark may be behind */ \
   X(repair_by_truncation)   /* instead of in place */ \
   X(eligible_keep_damage)   /* eligible replicas do not truncate to repair */ \
   /* Mechanisms that can be removed */ \
@@ -289,15 +290,18 @@ inline store_change() {
 
 #define known_committed larger(high_watermark, eligible_offset)
 #define may_inherit(r) (has(eligible & matching, r) && position[r] >= known_committed)
-/* The heirs are all other members or, if there is none, eligible replicas that have fetched. */
+/* The heirs are all other members or, if there is none, eligible replicas that have fetched. Replicas stay eligible next
+ * to a single heir only if its position covers what earlier leaders may have committed. */
+#define knows_committed (known_committed >= epoch_start || eligible_below_epoch_start)
 inline resign(heirs) {
   d_step {
     next_isr == 0 && (unreadable[LEADER] != 0 || (isolation && sole_member)) &&
     (sole_member -> (!has(heirs, 1) || may_inherit(1)) && (!has(heirs, 2) || may_inherit(2)) : isr == (heirs | only(LEADER))) ->
     isr = heirs;
-    alone_offset = (sole_member -> known_committed : 0);
-    alone_log = (alone_offset > epoch_start -> below(records[LEADER], alone_offset) : 0);
-    eligible = 0;
+    alone_offset = (size[heirs] == 1 -> known_committed : 0);
+    alone_log = (alone_offset >= epoch_start -> below(records[LEADER], alone_offset) : 0);
+    eligible = (alone_offset > 0 && knows_committed && !no_eligible -> (eligible | only(LEADER)) & ~heirs : 0);
+    eligible_offset = alone_offset;
     unchanged = unchanged & ~only(LEADER);
     printf("%c resigns\n", name[LEADER])
   }

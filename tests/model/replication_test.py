@@ -75,6 +75,7 @@ BROKEN = {
     "outdated_sole_member_with_a_later_epoch": ("silent_loss", "faults=1 old_disk old_branch outdated_only_reaches"),
     "outdated_sole_member_leads_at_once": ("silent_loss", "restore faults=1 old_disk outdated_leads_at_once"),
     "no_eligible_replicas": ("listing", f"{ONE_FAULT} old_disk no_eligible"),
+    "resign_as_eligible_with_a_stale_high_watermark": ("silent_loss", "faults=1 old_disk isolation eligible_below_epoch_start"),
     "commit_while_replicas_are_eligible": ("silent_loss", "commit_while_eligible"),
     # Known faults of the brokers without an agreed start offset and repair in place.
     "repair_by_truncation": ("silent_loss", "faults=1 corruption repair_by_truncation"),

@@ -17,21 +17,18 @@ namespace {
 
 class BadSegmentTest : public ::testing::Test {
  protected:
-  static BrokerOptions Options() {
+  explicit BadSegmentTest(const std::string& min_insync_replicas = "1")
+      : cluster_(1, 2, Options(min_insync_replicas)) {}
+  static BrokerOptions Options(const std::string& min_insync_replicas) {
     BrokerOptions options;
-    options.topic_defaults = {{"min.insync.replicas", "1"}};
+    options.topic_defaults = {{"min.insync.replicas", min_insync_replicas}};
     options.replica_lag_time_max = absl::Seconds(2);
     options.scrub_interval = absl::ZeroDuration();
     return options;
   }
   // Broker 2 fetches nothing more until its syncs are released.
   void SetUp() override {
-    cluster::Write features = cluster::Write::Put(
-        std::string(cluster::kFeaturesPath),
-        cluster::EncodeFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
-                                 std::string(cluster::kGapsFeature)}));
-    features.make_parents = true;
-    cluster_.ensemble.Commit({features});
+    cluster_.SetFeatures(cluster::SupportedFeatures());
     cluster_.UseRealElections();
     cluster_.CreateTopic("t", {1, 2});
     cluster_.Run(absl::Seconds(1));
@@ -56,7 +53,7 @@ class BadSegmentTest : public ::testing::Test {
     return cluster_.RunUntil([&] { return cluster_.State()->leader == BrokerId(2); });
   }
 
-  ReplicaCluster cluster_{1, 2, Options()};
+  ReplicaCluster cluster_;
   std::shared_ptr<ReplicaCluster::Sent> last_;
 };
 
@@ -96,6 +93,28 @@ TEST_F(BadSegmentTest, ItIsKeptIfTheLeaderLacksACommittedRecordOfIt) {
   cluster_.Run(absl::Seconds(30));
   ASSERT_EQ(cluster_.Replica(2)->log()->end_offset(), 2);
   EXPECT_EQ(cluster_.Replica(1)->log()->end_offset(), 3);
+}
+
+class BadSegmentOfTwoCopiesTest : public BadSegmentTest {
+ protected:
+  BadSegmentOfTwoCopiesTest() : BadSegmentTest("2") {}
+};
+
+// No other replica can join the heir, so the partition takes no writes until this one does.
+TEST_F(BadSegmentOfTwoCopiesTest, AnEligibleReplicaDropsItTooAndIsNotTakenForCompleteMeanwhile) {
+  BreakTheLeadersSegment();
+  ASSERT_TRUE(HandsOver());
+  ASSERT_TRUE(cluster_.State()->eligible.contains(BrokerId(1)));
+  cluster_.at(2).syncs.Release();
+  const log::PartitionLog& log = *cluster_.Replica(1)->log();
+  ASSERT_TRUE(cluster_.RunUntil([&] { return log.end_offset() < 3; }));
+  EXPECT_TRUE(log.end_in_doubt());
+  ASSERT_TRUE(cluster_.RunUntil([&] { return !cluster_.Replica(2)->leadership()->under_min_insync(); }));
+  const auto sent = cluster_.Send("from the new leader");
+  EXPECT_TRUE(cluster_.RunUntil([&] { return sent->acknowledged(); }));
+  EXPECT_FALSE(log.end_in_doubt());
+  EXPECT_EQ(cluster_.Log(1),
+            (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
 }
 
 }  // namespace

@@ -1,10 +1,16 @@
 // When a leader with a damaged log resigns, and in whose favour.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/broker/replication/leadership_fixture.h"
 
 namespace synod::broker::replication {
 namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::Key;
+using ::testing::Pair;
 
 TEST_F(LeadershipTest, B31ACorruptSoleMemberResignsInFavourOfAnEligibleReplica) {
   assignment_.compares_logs = true;
@@ -47,6 +53,40 @@ TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
   const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
   ASSERT_EQ(Isr(resigned), Ids{kN});
   EXPECT_EQ(resigned->alone_at, (cluster::LogPosition{kNoEpoch, 90}));
+}
+
+TEST_F(LeadershipTest, B31AResigningLeaderStaysEligibleOnlyIfItKnowsWhatIsCommitted) {
+  assignment_.compares_logs = true;
+  const auto resign = [this](const Ids& isr, int64_t high_watermark) {
+    Leadership leadership = Lead(isr, /*end=*/100, high_watermark);
+    leadership.OnDamage(true);
+    return leadership.BeginChange(100, At(1)).value();
+  };
+  const cluster::PartitionState resigned = resign({kLeader, kN}, 100);
+  EXPECT_THAT(resigned.eligible, ElementsAre(Pair(kLeader, "disk")));
+  EXPECT_EQ(resigned.eligible_offset, 100);
+  EXPECT_THAT(resign({kLeader, kN}, 90).eligible, IsEmpty()) << "an earlier leader may have committed more";
+  EXPECT_THAT(resign({kLeader, kN, kK}, 100).eligible, IsEmpty()) << "two heirs commit without it";
+  assignment_.min_insync_replicas = 1;
+  EXPECT_THAT(resign({kLeader, kN}, 100).eligible, IsEmpty()) << "the heir commits alone";
+  assignment_.min_insync_replicas = 2;
+  assignment_.end_in_doubt = true;
+  EXPECT_THAT(resign({kLeader, kN}, 100).eligible, IsEmpty()) << "its log may have lost committed records";
+}
+
+TEST_F(LeadershipTest, B31AnEligibleReplicaThatIsAbsentAtAResignationStaysEligible) {
+  assignment_.compares_logs = true;
+  assignment_.registered.erase(kK);
+  Leadership leadership = Lead({kLeader});
+  cluster::PartitionState state = leadership.state();
+  state.eligible = {{kN, "disk"}, {kK, "disk"}};
+  ++state.version;
+  leadership.OnState(state);
+  leadership.OnDamage(true);
+  Fetch(&leadership, kN, 100, 100);
+  const std::optional<cluster::PartitionState> resigned = leadership.BeginChange(100, At(1));
+  ASSERT_EQ(Isr(resigned), Ids{kN});
+  EXPECT_THAT(resigned->eligible, ElementsAre(Key(kLeader), Key(kK)));
 }
 
 TEST_F(LeadershipTest, B10ASingleHeirGetsAnUnusedStateOnlyIfNothingWasEverCommitted) {
