@@ -195,7 +195,10 @@ bool SegmentList::Follows(const BatchHeader& batch, int64_t offset) const {
 
 absl::Status SegmentList::OnReadFailed(size_t i, const absl::Status& status) {
   absl::Status error = AsReadError(status);
-  if (IsReadError(error) && !unreadable_segment().has_value()) unreadable_file_id_ = state_.segments[i].file_id;
+  if (!IsReadError(error) || unreadable_segment().has_value()) return error;
+  unreadable_file_id_ = state_.segments[i].file_id;
+  // If the error stays, every record of the segment needs another copy.
+  if (i + 1 == size()) SealActive();
   return error;
 }
 

@@ -78,7 +78,9 @@ bool Follower::MayBeAcknowledgedFrom(int64_t offset) const {
 bool Follower::BadSegmentHasDiverged() const {
   const std::optional<int64_t> from = replica_log_.damage().repair().LeaderLacksBadSegmentFrom();
   const cluster::BrokerInfo* const leader = partition_.directory()->image().broker(partition_.leader());
-  return from.has_value() && !MayBeAcknowledgedFrom(*from) && leader != nullptr && leader->disks.gaps.replicas == 0;
+  if (!from.has_value() || leader == nullptr || leader->disks.gaps.replicas > 0) return false;
+  const int64_t unacknowledged_from = partition_.unacknowledged_from();
+  return (unacknowledged_from >= 0 && *from >= unacknowledged_from) || !MayBeAcknowledgedFrom(*from);
 }
 
 void Follower::CutDamage() {

@@ -357,7 +357,8 @@ void Leadership::NoteSingleHeir(int64_t committed, cluster::PartitionState* stat
   // The heir commits nothing alone, so the others stay complete, and can lead if it fails (B31).
   if (!is_all || assignment_.min_insync_replicas < 2) return;
   state->eligible = state_.eligible;
-  if (IsReplica(self_)) state->eligible[self_] = state_.registrations.at(self_).log_dir_id;
+  // A corrupt log would commit its gap if it led while the heir restarts.
+  if (IsReplica(self_) && !corrupt_) state->eligible[self_] = state_.registrations.at(self_).log_dir_id;
   state->eligible.erase(state->isr.front());
   if (!state->eligible.empty()) state->eligible_offset = committed;
 }

@@ -62,8 +62,10 @@ class Leadership {
   void OnState(const cluster::PartitionState& state);
   // This replica's log is damaged, or is no more. With damage it resigns as soon as another can lead.
   // `last_from` is where its last damage begins; 0 if that is not known, or its end is in doubt.
-  void OnDamage(bool damaged, int64_t last_from = 0) {
+  // `corrupt`: it is not only a read error, which may pass.
+  void OnDamage(bool damaged, int64_t last_from = 0, bool corrupt = false) {
     damaged_ = damaged;
+    corrupt_ = corrupt;
     last_damage_from_ = last_from;
   }
   // An append was refused because the disk is full. The leader resigns if the others can go on without it (B12).
@@ -194,6 +196,7 @@ class Leadership {
   const absl::Duration began_at_;
   StartProposal start_;
   bool damaged_ = false;
+  bool corrupt_ = false;
   int64_t last_damage_from_ = 0;
   bool disk_full_ = false;  // since the last append
   int64_t copied_end_ = 0;

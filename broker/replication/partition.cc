@@ -438,7 +438,7 @@ void Partition::CheckSilentFollowers(absl::FunctionRef<absl::Duration(BrokerId)>
 
 void Partition::MaybeWantChange() {
   if (!leadership_.has_value()) return;
-  leadership_->OnDamage(replica_log_.damage().from() >= 0, replica_log_.damage().last_from());
+  leadership_->OnDamage(damage().from() >= 0, damage().last_from(), /*corrupt=*/log()->damaged_from() >= 0);
   if (leadership_->WantsChange(log()->end_offset(), surroundings_->clock->Monotonic())) {
     surroundings_->on_wants_change(this);
   }
@@ -456,7 +456,7 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
     }
     if (!replica_log_.damage().ProveOldRecords()) return std::nullopt;
   }
-  leadership_->OnDamage(replica_log_.damage().from() >= 0, replica_log_.damage().last_from());
+  leadership_->OnDamage(damage().from() >= 0, damage().last_from(), /*corrupt=*/log()->damaged_from() >= 0);
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
     const char* cause = isolated_ ? "its followers cannot reach it" : "the disk is full";

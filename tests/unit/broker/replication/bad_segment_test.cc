@@ -77,6 +77,16 @@ TEST_F(BadSegmentTest, TheFormerLeaderReplacesTheSegmentAlthoughItsEndHasDiverge
             (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
 }
 
+TEST_F(BadSegmentTest, ALeaderThatIsAloneAcknowledgesNoMoreRecordsInIt) {
+  ASSERT_TRUE(cluster_.RunUntil([&] { return last_->answered; }) && last_->acknowledged());
+  BreakTheLeadersSegment();
+  const auto sent = cluster_.Send("later");
+  ASSERT_TRUE(cluster_.RunUntil([&] { return sent->acknowledged(); }));
+  const auto unreadable = cluster_.Replica(1)->log()->unreadable_segment();
+  ASSERT_TRUE(unreadable.has_value()) << "the record was written over the bad sector";
+  EXPECT_EQ(unreadable->end_offset, sent->offset);
+}
+
 // The segment may become readable again, and nothing else has that record (B28).
 TEST_F(BadSegmentTest, ItIsKeptIfTheLeaderLacksACommittedRecordOfIt) {
   ASSERT_TRUE(cluster_.RunUntil([&] { return last_->answered; }) && last_->acknowledged());
@@ -115,6 +125,29 @@ TEST_F(BadSegmentOfTwoCopiesTest, AnEligibleReplicaDropsItTooAndIsNotTakenForCom
   EXPECT_FALSE(log.end_in_doubt());
   EXPECT_EQ(cluster_.Log(1),
             (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
+}
+
+// That election does not wait for the heir, so it counts as unclean.
+TEST_F(BadSegmentOfTwoCopiesTest, ItIsDroppedAlsoAfterItsReplicaHasLedWhileTheHeirRestarted) {
+  BreakTheLeadersSegment();
+  ASSERT_TRUE(HandsOver());
+  cluster_.SetControllerAway(true);
+  cluster_.Crash(2, sim::CrashKind::kKeepAll);
+  cluster::PartitionState state = *cluster_.State();
+  state.leader = BrokerId(1);
+  state.unclean_epoch = state.leader_epoch = state.leader_epoch + 1;
+  state.eligible = {{BrokerId(2), state.registrations.at(BrokerId(2)).log_dir_id}};
+  state.isr = {state.leader};
+  state.registrations = {{state.leader, cluster_.at(1).registration}};
+  cluster_.ensemble.Commit(
+      {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  cluster_.SetControllerAway(false);
+  cluster_.Run(absl::Seconds(1));
+  ASSERT_EQ(cluster_.Replica(1)->role(), Partition::Role::kLeader);
+  cluster_.Start(2);
+  ASSERT_TRUE(HandsOver());
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->isr.size() == 2; }));
+  EXPECT_EQ(cluster_.Log(1), (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}}));
 }
 
 }  // namespace

@@ -57,9 +57,9 @@ TEST_F(LeadershipTest, B26ResigningToASingleHeirRecordsWhatItMustHave) {
 
 TEST_F(LeadershipTest, B31AResigningLeaderStaysEligibleOnlyIfItKnowsWhatIsCommitted) {
   assignment_.compares_logs = true;
-  const auto resign = [this](const Ids& isr, int64_t high_watermark) {
+  const auto resign = [this](const Ids& isr, int64_t high_watermark, bool corrupt = false) {
     Leadership leadership = Lead(isr, /*end=*/100, high_watermark);
-    leadership.OnDamage(true);
+    leadership.OnDamage(true, /*last_from=*/0, corrupt);
     return leadership.BeginChange(100, At(1)).value();
   };
   const cluster::PartitionState resigned = resign({kLeader, kN}, 100);
@@ -67,6 +67,7 @@ TEST_F(LeadershipTest, B31AResigningLeaderStaysEligibleOnlyIfItKnowsWhatIsCommit
   EXPECT_EQ(resigned.eligible_offset, 100);
   EXPECT_THAT(resign({kLeader, kN}, 90).eligible, IsEmpty()) << "an earlier leader may have committed more";
   EXPECT_THAT(resign({kLeader, kN, kK}, 100).eligible, IsEmpty()) << "two heirs commit without it";
+  EXPECT_THAT(resign({kLeader, kN}, 100, /*corrupt=*/true).eligible, IsEmpty()) << "it would commit a gap";
   assignment_.min_insync_replicas = 1;
   EXPECT_THAT(resign({kLeader, kN}, 100).eligible, IsEmpty()) << "the heir commits alone";
   assignment_.min_insync_replicas = 2;
