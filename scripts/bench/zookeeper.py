@@ -55,17 +55,16 @@ class Bench:
     def record(self, row, ensemble, value):
         self.results.setdefault(row, {}).setdefault(ensemble.name, []).append(value)
 
-    def warm_up(self, ensemble, mode):
-        minimum = min(self.options.warm_up, 2) if isinstance(ensemble, Synod) else self.options.warm_up
-        warming.until_steady(lambda seconds: self.load(ensemble, mode, "--warm-up", 0, "--seconds", seconds, quiet=True)["per_second"], minimum)
+    def warm_up(self, ensemble, minimum, *load):
+        minimum = minimum if isinstance(ensemble, ZooKeeper) else min(minimum, 2)
+        warming.until_steady(lambda seconds: self.load(ensemble, *load, "--warm-up", 0, "--seconds", seconds, quiet=True)["per_second"], minimum)
 
     # ---- phases ----
     def load_phase(self, ensemble, rows):
         """Throughput and latency of a warm ensemble that began empty."""
         ensemble.start_fresh()
         self.header(ensemble, "load")
-        for mode in ("write", "read"):
-            self.warm_up(ensemble, mode)
+        self.warm_up(ensemble, self.options.warm_up, "write")
         watch = machine.Watch()
         self.measure(ensemble, rows)
         print(f"  steal {watch.percent('steal'):.1f} % of the machine", flush=True)
@@ -86,8 +85,10 @@ class Bench:
         for row in rows:
             if row in SHAPES:
                 mode, sessions, in_flight, size = SHAPES[row]
-                result = self.load(ensemble, mode, "--sessions", sessions, "--outstanding", in_flight, "--data", size,
-                                   "--warm-up", min(2, o.seconds / 2), "--seconds", o.seconds, row=row)
+                load = (mode, "--sessions", sessions, "--outstanding", in_flight, "--data", size)
+                if ensemble.name != floors.NAME:  # a JVM compiles its code again when the load changes
+                    self.warm_up(ensemble, o.warm_up / 3, *load)
+                result = self.load(ensemble, *load, "--warm-up", min(2, o.seconds / 2), "--seconds", o.seconds, row=row)
                 self.record(row, ensemble, result["per_second"])
                 self.record(row + "_cpu", ensemble, result["server_us_per_operation"])
                 if result["generator_cpu"] > 0.35 * os.cpu_count() and ensemble.name != floors.NAME:
@@ -118,7 +119,7 @@ class Bench:
     def gap_phase(self, ensemble, rows):
         ensemble.start_fresh()
         self.header(ensemble, "gaps, empty tree")
-        self.warm_up(ensemble, "write")
+        self.warm_up(ensemble, self.options.warm_up, "write")
         for row in rows:
             for _ in range(self.options.trials if row == "kill" else max(1, self.options.trials // 2)):
                 self.gap(ensemble, row, row == "pause")
@@ -196,7 +197,7 @@ def parse(arguments):
     parser.add_argument("--rounds", type=int, help="repetitions of the load benchmarks, in the order A B B A (2; --quick: 1)")
     parser.add_argument("--trials", type=int, help="repetitions of the restarts and kills (3; --quick: 1)")
     parser.add_argument("--seconds", type=float, help="duration of each throughput measurement (8; --quick: 2)")
-    parser.add_argument("--warm-up", type=float, help="minimum seconds of writes, and then of reads, before ZooKeeper is measured (30; --quick: 4)")
+    parser.add_argument("--warm-up", type=float, help="minimum seconds of writes before ZooKeeper is measured; each throughput row adds a third (45; --quick: 4)")
     parser.add_argument("--zookeeper", default="3.9.5", metavar="VERSION", help="a release from Maven Central, or 3.8 for Debian's (%(default)s)")
     parser.add_argument("--znodes", type=int, help="size of the large tree (1000000; --quick: 100000)")
     parser.add_argument("--only", choices=["zookeeper", "synod"], help="measure only this system")
@@ -204,7 +205,7 @@ def parse(arguments):
     parser.add_argument("--base-port", type=int, default=25_100, help="first of the 100 ports to use (%(default)s)")
     parser.add_argument("--bin", required=True, help=argparse.SUPPRESS)
     o = parser.parse_args(arguments)
-    usual, quick = {"rounds": 2, "trials": 3, "seconds": 8, "warm_up": 30, "znodes": 1_000_000}, \
+    usual, quick = {"rounds": 2, "trials": 3, "seconds": 8, "warm_up": 45, "znodes": 1_000_000}, \
                    {"rounds": 1, "trials": 1, "seconds": 2, "warm_up": 4, "znodes": 100_000}
     for key, value in (quick if o.quick else usual).items():
         if getattr(o, key) is None:
