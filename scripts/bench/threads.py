@@ -19,7 +19,7 @@ import kafka_floors
 import threads_systems
 from machine import BenchError
 from thread_times import Measurement
-from threads_broker_loads import BrokerLoads
+from threads_broker_loads import JAVA_BATCH_BYTES, JAVA_SETTINGS, BrokerLoads
 from threads_ensemble_loads import EnsembleLoads
 from tls import MACHINE, TABLE, commas, print_table
 
@@ -35,10 +35,9 @@ class Row(NamedTuple):
 ROWS = {"mixed": Row(0, "/s", "us/op", 1e6), "sessions": Row(0, "/s", "us/op", 1e6), "watchers": Row(0, "/s", "us/watch", 1e6),
         "saturated": Row(0, "/s", "us/op", 1e6, saturated=True),
         "produce_tls": Row(1), "consume_tls": Row(1), "produce": Row(1), "consume": Row(1), "quiet": Row(1),
-        "replicated": Row(3), "java": Row(3)}
+        "replicated": Row(3), **dict.fromkeys(JAVA_SETTINGS, Row(3))}
 SYSTEMS = ["peer", "old", "single", "threads"]
 SYNOD_WARM_UP_SECONDS = 2
-JAVA_BATCH_BYTES = 16_384
 # The figure, and the systems whose medians are divided.
 RATIOS = [("busiest", "threads", "peer"), ("total", "threads", "single"), ("p99", "threads", "peer"), ("p99", "single", "peer"),
           ("total", "single", "old"), ("rate", "single", "old")]

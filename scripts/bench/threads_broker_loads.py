@@ -33,6 +33,8 @@ BLOCKS = 8  # more than fit in a batch, so that no line repeats in one
 CONSUMED_BLOCKS_PER_SECOND = 30  # from each producer
 JAVA_RECORDS_PER_SECOND = 25_000
 JAVA_RECORD_BYTES = 1024
+JAVA_BATCH_BYTES = 16_384  # the client's default
+JAVA_SETTINGS = {"java": [], "java_128k": ["batch.size=131072", "linger.ms=50"], "java_512k": ["batch.size=524288", "linger.ms=50"]}
 QUIET_PAUSE_SECONDS = 0.002
 TIMEOUT_SECONDS = 300
 TLS_ROWS = ("produce_tls", "consume_tls", "quiet")
@@ -115,7 +117,7 @@ class BrokerLoads:
 
     def measure(self, row: str, seconds: float) -> Measurement:
         os.sync()  # what Kafka has left in the page cache must not slow this row
-        if row == "java":
+        if row in JAVA_SETTINGS:
             return self._java(row, math.ceil(JAVA_RECORDS_PER_SECOND * seconds))
         if row.startswith("consume"):
             return self._consume(row, seconds)
@@ -204,7 +206,7 @@ class BrokerLoads:
                                                 f"-Dkafka.version={version}", "-Dkafka.tools=kafka-tools")
         command = ["java", "-Xmx512m", "-cp", class_path, "org.apache.kafka.tools.ProducerPerformance", "--topic", row,
                    "--num-records", str(records), "--record-size", str(JAVA_RECORD_BYTES), "--throughput", "-1",
-                   "--producer-props", f"bootstrap.servers={self._brokers.plaintext}"]
+                   "--producer-props", f"bootstrap.servers={self._brokers.plaintext}", *JAVA_SETTINGS[row]]
         rates: list[str] = []
 
         def read_rate(producer: Client) -> int:
