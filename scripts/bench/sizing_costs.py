@@ -9,6 +9,8 @@ from sizing_servers import Place, Servers, SteadySessions, Usage, Writer, print_
 
 MEMORY_RETURN_SECONDS = 6  # until a server has returned freed memory to the system
 SESSION_TIMEOUT_SECONDS = 10
+KEPT_LOG_BYTES = 1 << 30  # a leader keeps this much log for a connected follower, besides the size of the tree
+LARGE_VALUE_BYTES = 10_000
 
 
 def leader_and_follower(values: list[float], leader: int, voters: int, factor: float, unit: str) -> str:
@@ -41,8 +43,22 @@ def znodes(place: Place, scale: float) -> None:
                       leader_and_follower(used.cpu_seconds, leader, 3, 1e6 / count, "µs"))
 
 
+def outrun_followers(servers: Servers, leader: int) -> None:
+    """Writes until the leader has deleted the log that a paused follower needs."""
+    def write() -> float:
+        shape = "--sessions", 4, "--outstanding", 16, "--data", LARGE_VALUE_BYTES, "--znodes", 10, "--warm-up", 0, "--seconds", 0.3
+        return float(servers.load("write", *shape, at=[leader])["operations"]) * LARGE_VALUE_BYTES
+
+    remaining = servers.metric(leader, "synod_state_bytes") + KEPT_LOG_BYTES
+    while remaining > 0:
+        remaining -= write()
+    snapshots = servers.log(leader).count("wrote a snapshot")
+    while servers.log(leader).count("wrote a snapshot") < snapshots + 3:
+        write()
+
+
 def snapshot_peak(place: Place, scale: float) -> None:
-    """A follower with a full tree is paused until the leader has deleted the log that it needs."""
+    """A follower with a full tree is paused until it needs a snapshot."""
     print_header("Znodes", "Follower's memory", "Peak while it receives a snapshot", "Ratio", "Time to catch up")
     count = int(2_000_000 * scale)
     with Servers(place, keys=["logRetainMb=1", "preAllocSize=4096", "snapSizeLimitInKb=16384"]) as servers:
@@ -52,10 +68,7 @@ def snapshot_peak(place: Place, scale: float) -> None:
         follower = next(i for i in servers.all if i != leader)
         steady, installs = servers.resident_bytes(follower), servers.log(follower).count("installed the snapshot")
         servers.signal(follower, signal.SIGSTOP)
-        snapshots = servers.log(leader).count("wrote a snapshot")
-        while servers.log(leader).count("wrote a snapshot") < snapshots + 3:
-            servers.load("write", "--sessions", 4, "--outstanding", 16, "--data", 10_000, "--znodes", 10, "--warm-up", 0, "--seconds", 0.3,
-                         at=[leader])
+        outrun_followers(servers, leader)
         servers.reset_peak_memory(follower)
         started = time.monotonic()
         servers.signal(follower, signal.SIGCONT)
