@@ -1,4 +1,5 @@
 """The row `partitions` of `scripts/bench.sh kafka`: what idle partitions with three replicas cost on three brokers."""
+import glob
 import os
 import time
 import urllib.request
@@ -48,6 +49,11 @@ def allocated_bytes(directory: str) -> int:
             except FileNotFoundError:  # a temporary file that has been renamed
                 continue
     return total
+
+
+def has_checkpoints(directory: str, topic: str) -> bool:
+    """Brokers write the first checkpoints of new replicas slowly, and are not idle until they have finished."""
+    return all(os.path.exists(f"{replica}/checkpoint") for replica in glob.iglob(f"{glob.escape(directory)}/broker-*/data/{topic}-*"))
 
 
 def coordinator_metrics(directory: str) -> dict[str, str]:
