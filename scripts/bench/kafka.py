@@ -177,7 +177,8 @@ class Bench:
         empty = kafka_partitions.measure(self.cluster.directory, self.cluster.pids(["broker"]), self.cluster.pids(["server"]), seconds / 3)
         self.load("topic", "--partitions", partitions, topic="many")
         self.load("fill", "--partitions", partitions, topic="many")
-        self.cluster.wait("every replica has a checkpoint", lambda: kafka_partitions.has_checkpoints(self.cluster.directory, "many"), 600)
+        self.cluster.wait("every replica has a checkpoint",
+                          lambda: kafka_partitions.has_checkpoints(self.cluster.directory, "many", partitions), 600)
         time.sleep(6)  # brokers return freed memory every 5 s
         full = kafka_partitions.measure(self.cluster.directory, self.cluster.pids(["broker"]), self.cluster.pids(["server"]), seconds)
         for what, figure in kafka_partitions.rows(empty, full, partitions):

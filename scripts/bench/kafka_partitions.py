@@ -51,9 +51,9 @@ def allocated_bytes(directory: str) -> int:
     return total
 
 
-def has_checkpoints(directory: str, topic: str) -> bool:
+def has_checkpoints(directory: str, topic: str, partitions: int) -> bool:
     """Brokers write the first checkpoints of new replicas slowly, and are not idle until they have finished."""
-    return all(os.path.exists(f"{replica}/checkpoint") for replica in glob.iglob(f"{glob.escape(directory)}/broker-*/data/{topic}-*"))
+    return len(glob.glob(f"{glob.escape(directory)}/broker-*/data/{topic}-*/checkpoint")) == partitions * REPLICAS
 
 
 def coordinator_metrics(directory: str) -> dict[str, str]:
