@@ -242,7 +242,8 @@ absl::Status SegmentList::Truncate(LogState next) {
   if (!next.segments.empty() && state_.segments[next.segments.size() - 1].bytes >= kInPlaceBytesMin)
     may_be_in_sockets_ = true;
   state_ = std::move(next);
-  index_unloaded_ = active_sealed_ = false;
+  index_unloaded_ = false;
+  active_sealed_ = !empty() && IsUnreadable(size() - 1);
   trusted_from_ = std::min(trusted_from_, state_.end_offset);
   ClearPositions();
   if (empty()) return absl::OkStatus();

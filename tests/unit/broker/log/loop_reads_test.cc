@@ -90,6 +90,17 @@ TEST_F(LoopReads, B27MeetASectorThatCannotBeReadAsAReadError) {
   EXPECT_EQ(h_.log->unreadable_segment().value_or(UnreadableSegment()).path, segments[4]);
 }
 
+TEST_F(LoopReads, B27AnUnreadableSegmentTakesNoRecordsAfterATruncation) {
+  h_.disk.BreakSector(h_.path + "/00000000000000000040.log", 100);
+  std::string out;
+  ASSERT_TRUE(IsReadError(Insist([&] { return Read(40, &out); }).status()));
+  h_.settings.segment_bytes = 1 << 30;
+  h_.log->SetSettings(h_.settings);
+  ASSERT_TRUE(h_.log->TruncateTo(50).ok());
+  ASSERT_EQ(h_.Append(MakeBatch(1)).base_offset, 50);
+  EXPECT_EQ(h_.log->unreadable_segment().value_or(UnreadableSegment()).end_offset, 50);
+}
+
 // Changes of the log do not ask twice.
 TEST_F(LoopReads, AreNotHowALogIsCut) {
   ASSERT_TRUE(h_.log->TruncateTo(33).ok());
