@@ -1,9 +1,9 @@
 // Where batches begin that were lately written or read: who reads on, or stands near the end, needs no index.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 namespace synod::broker::log {
 
@@ -20,7 +20,8 @@ class PositionCache {
     for (Place& known : places_) {
       if (known.segment == place.segment && known.offset == place.offset) return;
     }
-    places_[next_++ % places_.size()] = place;
+    if (places_.size() < kMaxPlaces) return places_.push_back(place);
+    places_[next_++ % kMaxPlaces] = place;
   }
   // The place nearest to `offset` that is not behind it, if it is nearer than `best`.
   void Improve(int64_t segment, int64_t offset, Place* best) const {
@@ -31,7 +32,9 @@ class PositionCache {
   void Clear() { *this = PositionCache(); }
 
  private:
-  std::array<Place, 8> places_;
+  static constexpr size_t kMaxPlaces = 8;
+
+  std::vector<Place> places_;  // an idle log has one or none
   size_t next_ = 0;
 };
 

@@ -61,7 +61,7 @@ absl::Status SegmentDraft::Open(SegmentSplice splice, int64_t from) {
   SYNOD_CHECK(state_ == State::kNone);
   SYNOD_RETURN_IF_ERROR(WriteFile(directory_.file_system(), path(), ""));
   if (splice.old().file_id == segments_.active().file_id) segments_.SealActive();
-  splice_ = std::move(splice);
+  splice_ = std::make_unique<SegmentSplice>(std::move(splice));
   contents_ = segments_.WatchContents();
   range_ = {from, from};
   adds_gaps_ = false;

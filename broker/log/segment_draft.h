@@ -69,7 +69,7 @@ class SegmentDraft {
   LogSyncer& syncer_;
   State state_ = State::kNone;
   bool installed_ = false;
-  std::optional<SegmentSplice> splice_;
+  std::unique_ptr<SegmentSplice> splice_;
   std::weak_ptr<const void> contents_;  // from SegmentList::WatchContents
   OffsetRange range_;
   bool adds_gaps_ = false;
