@@ -43,7 +43,8 @@ class DiskLog final : public PartitionLog {
   }
   bool KnowsProducer(int64_t producer_id) const override { return state().producers.producers().contains(producer_id); }
   absl::Status AppendAsFollower(const OwnedBytes& fetched, int64_t now_ms) override;
-  absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset); }
+  absl::Status TruncateTo(int64_t offset) override { return truncator_.TruncateTo(offset, /*in_doubt=*/false); }
+  absl::Status TruncateInDoubt(int64_t offset) override { return truncator_.TruncateTo(offset, /*in_doubt=*/true); }
   absl::Status StartAnewAt(int64_t offset) override { return truncator_.ResetTo(offset); }
   absl::Status RaiseStart(int64_t offset) override { return truncator_.RaiseStart(offset); }
   absl::Status LowerStart(int64_t offset) override { return truncator_.LowerStart(offset); }

@@ -36,19 +36,19 @@ bool HasAllBatchesOfLost(const ProducerTable& found, const ProducerTable& table)
 
 }  // namespace
 
-absl::Status LogTruncator::TruncateTo(int64_t offset) {
+absl::Status LogTruncator::TruncateTo(int64_t offset, bool in_doubt) {
   offset = std::max(offset, segments_.state().start_offset);
   // Damage may begin below the start.
   const int64_t kept_end = offset > segments_.state().start_offset ? offset : 0;
   const std::vector<Damage> damage = segments_.state().damage;
-  const bool end_in_doubt = segments_.state().end_in_doubt;
+  const bool was_in_doubt = segments_.state().end_in_doubt;
   segments_.RemoveDamage({kept_end, INT64_MAX});
-  segments_.SetEndInDoubt(false);
+  segments_.SetEndInDoubt(in_doubt);
   absl::StatusOr<std::optional<LogState>> prepared =
-      Prepare(offset, end_in_doubt || damage != segments_.state().damage);
+      Prepare(offset, was_in_doubt || in_doubt || damage != segments_.state().damage);
   if (!prepared.ok()) {
     for (const Damage& known : damage) segments_.AddDamage(known);
-    segments_.SetEndInDoubt(end_in_doubt);
+    segments_.SetEndInDoubt(was_in_doubt);
     return prepared.status();
   }
   std::optional<LogState> next = *std::move(prepared);
@@ -135,7 +135,7 @@ absl::StatusOr<LogState> LogTruncator::StateTruncatedTo(int64_t offset) {
     SYNOD_ASSIGN_OR_RETURN(next.index, segments_.IndexOf(next.segments.size() - 1));
   }
   // Damage that reaches `offset` goes too, although the records there should have stayed.
-  next.end_in_doubt = !next.damage.empty() && next.damage.back().to > next.end_offset;
+  next.end_in_doubt |= !next.damage.empty() && next.damage.back().to > next.end_offset;
   next.RemoveDamage({next.end_offset, INT64_MAX});
   next.epochs.CutFrom(next.end_offset);
   next.producers.CutFrom(next.end_offset);

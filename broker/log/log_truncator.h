@@ -24,8 +24,8 @@ class LogTruncator {
   LogTruncator(const PartitionDirectory* directory, SegmentList* segments, LogSyncer* syncer, StartMarkFile* mark)
       : directory_(*directory), segments_(*segments), syncer_(*syncer), mark_(*mark) {}
 
-  // See PartitionLog's TruncateTo, StartAnewAt, RaiseStart and LowerStart.
-  absl::Status TruncateTo(int64_t offset);
+  // See PartitionLog's TruncateTo, TruncateInDoubt, StartAnewAt, RaiseStart and LowerStart.
+  absl::Status TruncateTo(int64_t offset, bool in_doubt);
   absl::Status ResetTo(int64_t offset);
   absl::Status RaiseStart(int64_t offset);
   absl::Status LowerStart(int64_t offset);

@@ -144,6 +144,8 @@ class PartitionLog {
   // not be synced. The log is no shorter than start_offset(). Damage from there on is forgotten, and so is a doubt
   // about the end.
   virtual absl::Status TruncateTo(int64_t offset) = 0;
+  // The same, but the end is in doubt afterwards. No crash leaves the shorter log without that.
+  virtual absl::Status TruncateInDoubt(int64_t offset) = 0;
   // All data goes; the log begins anew at `offset`.
   virtual absl::Status StartAnewAt(int64_t offset) = 0;
   // Records below `offset` are not served any more (DeleteRecords, or the leader's start moved). A crash may

@@ -22,6 +22,7 @@ constexpr absl::Duration kStuckAfter = absl::Seconds(10);
 }  // namespace
 
 void Follower::OnNewRole() {
+  if (partition_.role() == Partition::Role::kLeader) led_in_ = partition_.epoch();
   leader_high_watermark_ = 0;
   diverged_by_compaction_ = false;
   leader_error_ = ErrorCode::kNone;
@@ -79,7 +80,8 @@ bool Follower::BadSegmentHasDiverged() const {
   const std::optional<int64_t> from = replica_log_.damage().repair().LeaderLacksBadSegmentFrom();
   const cluster::BrokerInfo* const leader = partition_.directory()->image().broker(partition_.leader());
   if (!from.has_value() || leader == nullptr || leader->disks.gaps.replicas > 0) return false;
-  const int64_t unacknowledged_from = partition_.unacknowledged_from();
+  // A later leader may have committed what this one did not. Then the winner of an unclean election may lack it.
+  const int64_t unacknowledged_from = unclean_epoch_ <= led_in_ ? partition_.unacknowledged_from() : -1;
   return (unacknowledged_from >= 0 && *from >= unacknowledged_from) || !MayBeAcknowledgedFrom(*from);
 }
 
@@ -93,9 +95,9 @@ void Follower::CutDamage() {
   surroundings_.events->Add({partition_.name().ToString(), absl::StrCat("truncating the log (", cause, ")"),
                              absl::StrCat("to offset ", damaged, "; the records will be fetched from the leader"),
                              true});
-  if (!replica_log_.TruncateTo(damaged)) return;
   // The state goes on naming this log as complete, so an election must learn from its report that it is not (B47).
-  if (repairs_in_place && listed_eligible_) log().SetEndInDoubt(true);
+  const bool end_in_doubt = repairs_in_place && listed_eligible_;
+  if (!replica_log_.TruncateTo(damaged, end_in_doubt)) return;
   // Restoring the transactions may reveal earlier damage.
   if (log().damaged_from() < damaged) CutDamage();
 }

@@ -83,6 +83,7 @@ class Follower {
   bool listed_eligible_ = false;          // the state takes its log for complete (B31)
   LeaderEpoch unclean_epoch_ = kNoEpoch;  // as the state says
   LeaderEpoch agreed_in_ = kNoEpoch;
+  LeaderEpoch led_in_ = kNoEpoch;       // the last epoch in which this replica led, since the start
   LeaderEpoch admitted_in_ = kNoEpoch;  // the state of this epoch lists it with its present registration
   bool diverged_by_compaction_ = false;
   int64_t leader_high_watermark_ = 0;          // as last fetched in this epoch

@@ -348,14 +348,14 @@ bool Leadership::AddEligibleHeirs(int64_t committed, cluster::PartitionState* st
 
 void Leadership::NoteSingleHeir(int64_t committed, cluster::PartitionState* state) const {
   // Otherwise an earlier leader may have committed more.
-  const bool is_all = committed >= epoch_start_ && !assignment_.end_in_doubt;
+  const bool commit_is_current = committed >= epoch_start_ && !assignment_.end_in_doubt;
   // An heir without records may not have synced its directory yet. Losing it must not count as a loss (B10).
-  state->unused |= committed == 0 && is_all;
+  state->unused |= committed == 0 && commit_is_current;
   if (committed == 0 || !assignment_.compares_logs) return;
   // The heir may have restarted with an outdated log (B26). It need not have what is not committed.
-  state->alone_at = PositionAt(committed, is_all ? epoch_before_ : kNoEpoch);
+  state->alone_at = PositionAt(committed, commit_is_current ? epoch_before_ : kNoEpoch);
   // The heir commits nothing alone, so the others stay complete, and can lead if it fails (B31).
-  if (!is_all || assignment_.min_insync_replicas < 2) return;
+  if (!commit_is_current || assignment_.min_insync_replicas < 2) return;
   state->eligible = state_.eligible;
   // A corrupt log would commit its gap if it led while the heir restarts.
   if (IsReplica(self_) && !corrupt_) state->eligible[self_] = state_.registrations.at(self_).log_dir_id;

@@ -50,7 +50,7 @@ Partition::Partition(Surroundings* surroundings, LogDirectory* directory, TopicP
   const bool altered = info != nullptr && info->state.has_value() && directory->image().trusted(name_) &&
                        info->state->leader_epoch < replica_log_.log()->last_epoch();
   const std::optional<int64_t> corrupt = FindUnknownEpoch(*this, altered, surroundings->events);
-  if (corrupt.has_value() && replica_log_.TruncateTo(*corrupt) && altered) replica_log_.log()->SetEndInDoubt(true);
+  if (corrupt.has_value()) replica_log_.TruncateTo(*corrupt, /*end_in_doubt=*/altered);
   replica_log_.log()->SettleMarkers(replica_log_.high_watermark());
 }
 
@@ -96,7 +96,7 @@ void Partition::CheckpointIfDue(size_t* epoch_checkpoints) {
   // A sync leaves out the records after a gap if their checkpoint does not fit. Any later checkpoint adds them (B33).
   if (replica_log_.syncs().RequestCheckpoint(epoch_checkpoints) || (!IsSynced() && log()->checkpoint_due())) {
     Sync([this] { OnSynced(); });
-  } else if (leadership_.has_value() && high_watermark() < own_offset()) {
+  } else if (leadership_ != nullptr && high_watermark() < own_offset()) {
     OnSynced();
   }
 }
@@ -109,8 +109,8 @@ void Partition::CheckInvariants() const {
   directory_->syncs()->CheckInvariants();
   SYNOD_CHECK(log()->start_offset() <= last_stable_offset() && last_stable_offset() <= high_watermark());
   SYNOD_CHECK_EQ(role_ == Role::kNone, leader_ == kNoBroker);
-  SYNOD_CHECK_EQ(role_ == Role::kLeader, leadership_.has_value());
-  if (!leadership_.has_value()) {
+  SYNOD_CHECK_EQ(role_ == Role::kLeader, leadership_ != nullptr);
+  if (leadership_ == nullptr) {
     SYNOD_CHECK(waits_.empty() && deletion_waits_.empty());
     return;
   }
@@ -152,19 +152,20 @@ void Partition::Lead(const cluster::PartitionState& state, Assignment assignment
   const int64_t end = log()->end_offset();
   unacknowledged_from_ = std::min(unacknowledged_from(), end);
   const BrokerOptions& options = *surroundings_->options;
-  leadership_.emplace(state.leader,
-                      Leadership::Beginning{.state = state,
-                                            .epoch_start = end,
-                                            .synced_offset = own_offset(),
-                                            .high_watermark = high_watermark(),
-                                            .now = surroundings_->clock->Monotonic(),
-                                            .lag_time_max = options.replica_lag_time_max,
-                                            .last_epoch = log()->last_epoch(),
-                                            .log_start = log()->start_offset(),
-                                            .unacknowledged_from = unacknowledged_from_,
-                                            .silence_max = options.removes_silent_followers ? options.peer_timeout
-                                                                                            : absl::InfiniteDuration()},
-                      std::move(assignment));
+  leadership_ = std::make_unique<Leadership>(
+      state.leader,
+      Leadership::Beginning{
+          .state = state,
+          .epoch_start = end,
+          .synced_offset = own_offset(),
+          .high_watermark = high_watermark(),
+          .now = surroundings_->clock->Monotonic(),
+          .lag_time_max = options.replica_lag_time_max,
+          .last_epoch = log()->last_epoch(),
+          .log_start = log()->start_offset(),
+          .unacknowledged_from = unacknowledged_from_,
+          .silence_max = options.removes_silent_followers ? options.peer_timeout : absl::InfiniteDuration()},
+      std::move(assignment));
   // The first agreed start includes what was erased on purpose. It may be a deletion that an absent replica has missed.
   // If it may also be expiry, links and backups must not take it for a deletion that was requested.
   if (const int64_t erased = log()->erased_offset(); !state.start.has_value())
@@ -287,7 +288,7 @@ log::Appended Partition::FinishAppend(absl::StatusOr<log::Appended> appended, si
 }
 
 void Partition::OnSynced() {
-  if (!replica_log_.Intact() || !leadership_.has_value()) return;
+  if (!replica_log_.Intact() || leadership_ == nullptr) return;
   leadership_->OnSynced(own_offset());
   Settle();
 }
@@ -300,7 +301,7 @@ Partition::Wait Partition::WhenReplicated(int64_t offset, absl::AnyInvocable<voi
 }
 
 bool Partition::AcknowledgeAlone(int64_t end) {
-  if (!leadership_.has_value() || leadership_->hands_over()) return false;
+  if (leadership_ == nullptr || leadership_->hands_over()) return false;
   leadership_->OnAcknowledgedAlone(end);
   acknowledged_alone_ = end;
   return true;
@@ -341,7 +342,7 @@ std::optional<log::PartitionLog::Compaction> Partition::BeginCompaction(bool fol
   if (!repairs && (!log()->settings().compact || compaction_held_ || rewind_->Pending())) return std::nullopt;
   if (!replica_log_.Intact()) return std::nullopt;
   if (repairs) replica_log_.OnRewrite();
-  if (leadership_.has_value()) {
+  if (leadership_ != nullptr) {
     log()->KeepTombstonesFrom(leadership_->SlowestFollower(/*with_offline=*/!followers_recopy));
   } else {
     log()->KeepTombstonesFrom(followers_recopy ? INT64_MAX : follower_->leader_purged_offset());
@@ -373,7 +374,7 @@ bool Partition::PollCompaction(std::function<void()> on_progress) {
 // ---- who waits ----
 
 void Partition::Settle() {
-  if (!leadership_.has_value()) return AnswerAll(ErrorCode::kNotLeaderOrFollower);
+  if (leadership_ == nullptr) return AnswerAll(ErrorCode::kNotLeaderOrFollower);
   if (!replica_log_.Intact(std::max(high_watermark(), leadership_->high_watermark()))) return;
   if (leadership_->high_watermark() > high_watermark()) {
     replica_log_.RaiseHighWatermark(leadership_->high_watermark());
@@ -407,7 +408,7 @@ void Partition::AnswerAll(ErrorCode error) {
 
 void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offset, int64_t log_start_offset,
                                   bool serves_consumers) {
-  if (!leadership_.has_value()) return;
+  if (leadership_ == nullptr) return;
   if (!start_->is_agreed() && offset >= high_watermark() && !leadership_->InMaximalSet(follower) &&
       cluster::MustStoreStartToJoin(leadership_->state(), follower, log_start_offset, log()->start_offset()))
     return;
@@ -416,7 +417,7 @@ void Partition::OnFollowerFetched(BrokerId follower, int64_t czxid, int64_t offs
                          surroundings_->clock->Monotonic());
   if (serves_consumers) leadership_->OnServesConsumers(follower, czxid);
   Settle();
-  if (leadership_.has_value() && (lost_some || leadership_->AwaitsFetches())) MaybeWantChange();
+  if (leadership_ != nullptr && (lost_some || leadership_->AwaitsFetches())) MaybeWantChange();
 }
 
 void Partition::CheckInSync() {
@@ -426,26 +427,30 @@ void Partition::CheckInSync() {
     follower_->CutDamage();
     surroundings_->on_moved(this);
   }
-  if (!leadership_.has_value()) return;
+  if (leadership_ == nullptr) return;
   leadership_->OnTime(surroundings_->clock->Monotonic());
   Settle();
   MaybeWantChange();
 }
 
 void Partition::CheckSilentFollowers(absl::FunctionRef<absl::Duration(BrokerId)> silence_of) {
-  if (leadership_.has_value() && leadership_->OnSilences(silence_of, surroundings_->clock->Monotonic())) CheckInSync();
+  if (leadership_ != nullptr && leadership_->OnSilences(silence_of, surroundings_->clock->Monotonic())) CheckInSync();
+}
+
+void Partition::ReportDamage() {
+  leadership_->OnDamage(damage().from() >= 0, damage().last_from(), /*corrupt=*/log()->damaged_from() >= 0);
 }
 
 void Partition::MaybeWantChange() {
-  if (!leadership_.has_value()) return;
-  leadership_->OnDamage(damage().from() >= 0, damage().last_from(), /*corrupt=*/log()->damaged_from() >= 0);
+  if (leadership_ == nullptr) return;
+  ReportDamage();
   if (leadership_->WantsChange(log()->end_offset(), surroundings_->clock->Monotonic())) {
     surroundings_->on_wants_change(this);
   }
 }
 
 std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
-  if (!leadership_.has_value() || !directory_->is_open() || broken()) return std::nullopt;
+  if (leadership_ == nullptr || !directory_->is_open() || broken()) return std::nullopt;
   const absl::Duration now = surroundings_->clock->Monotonic();
   if (leadership_->WantsToStandAlone(log()->end_offset(), now)) {
     // A sole member that loses its directory may have had records, so the partition would wait for an operator (B10).
@@ -456,7 +461,7 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
     }
     if (!replica_log_.damage().ProveOldRecords()) return std::nullopt;
   }
-  leadership_->OnDamage(damage().from() >= 0, damage().last_from(), /*corrupt=*/log()->damaged_from() >= 0);
+  ReportDamage();
   std::optional<cluster::PartitionState> next = leadership_->BeginChange(log()->end_offset(), now);
   if (next.has_value() && next->leader == kNoBroker) {
     const char* cause = isolated_ ? "its followers cannot reach it" : "the disk is full";
@@ -468,7 +473,7 @@ std::optional<cluster::PartitionState> Partition::BeginInSyncChange() {
 }
 
 void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {
-  if (!leadership_.has_value()) return;
+  if (leadership_ == nullptr) return;
   const std::vector<BrokerId> before = leadership_->state().isr;
   leadership_->OnChangeDone(expected_version, version);
   LogInSyncChange(*this, before, surroundings_->events);
@@ -480,7 +485,7 @@ void Partition::OnInSyncChangeDone(int32_t expected_version, int32_t version) {
 }
 
 void Partition::OnInSyncChangeNotDone(int32_t expected_version) {
-  if (!leadership_.has_value()) return;
+  if (leadership_ == nullptr) return;
   leadership_->OnChangeNotDone(expected_version);
   Settle();
   MaybeWantChange();

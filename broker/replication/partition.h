@@ -98,7 +98,7 @@ class Partition {
   LeaderEpoch epoch() const { return epoch_; }
   BrokerId leader() const { return leader_; }
   // Null unless it leads.
-  const Leadership* leadership() const { return leadership_.has_value() ? &*leadership_ : nullptr; }
+  const Leadership* leadership() const { return leadership_.get(); }
   int64_t high_watermark() const { return replica_log_.high_watermark(); }
   // It rises only with the high watermark or the start of the log, of which observers are told.
   int64_t last_stable_offset() const { return log()->LastStableOffset(high_watermark()); }
@@ -172,7 +172,7 @@ class Partition {
 
   // ---- leading: a link ----
   // It leads, and takes only copied batches.
-  bool linked() const { return leadership_.has_value() && leadership_->linked(); }
+  bool linked() const { return leadership_ != nullptr && leadership_->linked(); }
   // Errors as of PartitionLog::AppendAsFollower. REQUIRES: linked(), and the batches' epochs are below epoch().
   absl::Status AppendCopied(const OwnedBytes& batches);
   // The log was emptied, and goes on at `offset`.
@@ -238,6 +238,7 @@ class Partition {
   // The log of a linked partition gets no epoch of its own until it is promoted (C2).
   void BeginOwnEpoch();
   void OnSynced();
+  void ReportDamage();  // to `leadership_`
   void MaybeWantChange();
 
   Surroundings* const surroundings_;
@@ -246,7 +247,7 @@ class Partition {
   Role role_ = Role::kNone;
   BrokerId leader_ = kNoBroker;
   LeaderEpoch epoch_ = kNoEpoch;
-  std::optional<Leadership> leadership_;
+  std::unique_ptr<Leadership> leadership_;  // on the heap, because it is large and most replicas follow
   ReplicaLog replica_log_;
   bool reported_;                     // although own_offset() may be 0, as when a log was just opened
   int64_t unacknowledged_from_ = -1;  // until a leader has accepted this log

@@ -108,10 +108,10 @@ bool ReplicaLog::SetAside(int64_t offset) {
 
 void ReplicaLog::CancelSetAside() { tail_copy_.reset(); }
 
-bool ReplicaLog::TruncateTo(int64_t offset) {
+bool ReplicaLog::TruncateTo(int64_t offset, bool end_in_doubt) {
   if (!Intact()) return false;
   ++rewrites_;
-  if (absl::Status status = log_->TruncateTo(offset); !status.ok()) {
+  if (absl::Status status = end_in_doubt ? log_->TruncateInDoubt(offset) : log_->TruncateTo(offset); !status.ok()) {
     if (!log::IsReadError(status)) return Succeeded(std::move(status));
     SLOG_WARN_LIMITED("{}: cannot truncate the log yet: {}", partition_.name().ToString(),
                       std::string(status.message()));

@@ -82,7 +82,7 @@ class ReplicaLog {
   // Whether the records from `offset` on are in quarantine. If not, it begins to copy them there (B28).
   bool SetAside(int64_t offset);
   void CancelSetAside();
-  bool TruncateTo(int64_t offset);
+  bool TruncateTo(int64_t offset, bool end_in_doubt = false);
   // Deletes all records. The log goes on at `offset`, or at the agreed start if that is higher.
   bool StartAnewAt(int64_t offset, const char* cause = "it does not overlap the leader's");
   // The records from `offset` to the log's start become damage.

@@ -105,5 +105,24 @@ TEST(TailDamage, AFlippedBitInTheLastBatchIsNeverTakenForATornWrite) {
   }
 }
 
+TEST(TailDamage, NoCrashLeavesALogThatWasTruncatedInDoubtWithoutTheDoubt) {
+  for (const int64_t offset : {0, 25}) {
+    bool finished = false;
+    for (uint64_t writes = 0; !finished; ++writes) {
+      LogHarness h;
+      h.settings.segment_bytes = 1000;
+      h.Open();
+      for (int i = 0; i < 50; ++i) h.Append(MakeBatch(1));
+      h.Sync();
+      h.disk.StopAfterWrites(writes);
+      finished = h.log->TruncateInDoubt(offset).ok();
+      h.Crash(writes, sim::CrashKind::kKeepAll);
+      h.Open();
+      ASSERT_TRUE(!finished || h.log->end_offset() == offset);
+      ASSERT_TRUE(h.log->end_offset() == 50 || h.log->end_in_doubt()) << offset << ", " << writes << " writes";
+    }
+  }
+}
+
 }  // namespace
 }  // namespace synod::broker::log

@@ -49,6 +49,19 @@ class BadSegmentTest : public ::testing::Test {
     ASSERT_TRUE(log::IsReadError(log.Read(0, 1, 4000, true, &out).status()));
     cluster_.Replica(1)->CheckInSync();
   }
+  // Makes broker 2 the leader and the only in-sync replica, whatever its log lacks.
+  void ElectTheFollower(bool unclean) {
+    cluster_.at(2).syncs.Release();
+    cluster_.SetControllerAway(true);
+    cluster::PartitionState state = *cluster_.State();
+    state.leader = BrokerId(2);
+    state.leader_epoch = state.leader_epoch + 1;
+    if (unclean) state.unclean_epoch = state.leader_epoch;
+    state.isr = {state.leader};
+    state.registrations = {{state.leader, cluster_.at(2).registration}};
+    cluster_.ensemble.Commit(
+        {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  }
   bool HandsOver() {
     return cluster_.RunUntil([&] { return cluster_.State()->leader == BrokerId(2); });
   }
@@ -91,16 +104,18 @@ TEST_F(BadSegmentTest, ALeaderThatIsAloneAcknowledgesNoMoreRecordsInIt) {
 TEST_F(BadSegmentTest, ItIsKeptIfTheLeaderLacksACommittedRecordOfIt) {
   ASSERT_TRUE(cluster_.RunUntil([&] { return last_->answered; }) && last_->acknowledged());
   BreakTheLeadersSegment();
-  cluster_.at(2).syncs.Release();
-  cluster_.SetControllerAway(true);
-  cluster::PartitionState state = *cluster_.State();
-  state.leader = BrokerId(2);
-  state.leader_epoch = state.leader_epoch + 1;
-  state.isr = {state.leader};
-  state.registrations = {{state.leader, cluster_.at(2).registration}};
-  cluster_.ensemble.Commit(
-      {cluster::Write::Put(cluster::PartitionStatePath({"t", 0}), cluster::EncodePartitionState(state))});
+  ElectTheFollower(/*unclean=*/false);
   cluster_.Run(absl::Seconds(30));
+  ASSERT_EQ(cluster_.Replica(2)->log()->end_offset(), 2);
+  EXPECT_EQ(cluster_.Replica(1)->log()->end_offset(), 3);
+}
+
+// A leader in between may have committed the record, and this replica cannot know whether there was one.
+TEST_F(BadSegmentTest, ItIsKeptAfterAnotherReplicaHasWonAnUncleanElection) {
+  BreakTheLeadersSegment();
+  ElectTheFollower(/*unclean=*/true);
+  cluster_.Run(absl::Seconds(30));
+  ASSERT_FALSE(last_->acknowledged());
   ASSERT_EQ(cluster_.Replica(2)->log()->end_offset(), 2);
   EXPECT_EQ(cluster_.Replica(1)->log()->end_offset(), 3);
 }
@@ -125,6 +140,19 @@ TEST_F(BadSegmentOfTwoCopiesTest, AnEligibleReplicaDropsItTooAndIsNotTakenForCom
   EXPECT_FALSE(log.end_in_doubt());
   EXPECT_EQ(cluster_.Log(1),
             (std::map<int64_t, std::string>{{0, "committed"}, {1, "copied"}, {2, "from the new leader"}}));
+}
+
+TEST_F(BadSegmentOfTwoCopiesTest, TheDoubtSurvivesACrashRightAfterTheTruncation) {
+  BreakTheLeadersSegment();
+  ASSERT_TRUE(HandsOver());
+  cluster_.at(2).syncs.Release();
+  cluster_.at(1).syncs.Hold();
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.Replica(1)->log()->end_offset() < 3; }));
+  const TopicId id = cluster_.Replica(1)->topic_id();
+  cluster_.Crash(1, sim::CrashKind::kLoseAll);
+  const auto reopened = log::PartitionLog::Open(&cluster_.disk(1), "/data/t-0", id, TopicSettings(), false, 0);
+  ASSERT_TRUE(reopened.ok()) << reopened.status();
+  EXPECT_TRUE((*reopened)->end_in_doubt());
 }
 
 // That election does not wait for the heir, so it counts as unclean.
