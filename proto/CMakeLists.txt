@@ -44,3 +44,5 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 target_include_directories(synod_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(synod_proto PUBLIC protobuf::libprotobuf gRPC::grpc++)
+# Debian's Abseil includes <ciso646>, which has a #warning.
+target_compile_options(synod_proto PRIVATE -Wno-cpp)
