@@ -317,6 +317,14 @@ bool Leadership::MayHaveItAll(BrokerId id) const {
   return member->second == registered->second || needed == 0 || CountedOffset(id, registered->second) >= needed;
 }
 
+bool Leadership::MayGetHeir() const {
+  return std::ranges::any_of(state_.registrations, [this](const auto& member) {
+    if (member.first == self_ || member.second.log_dir_id == cluster::kLostLogDirId) return false;
+    const auto present = assignment_.registered.find(member.first);
+    return present == assignment_.registered.end() || present->second.log_dir_id == member.second.log_dir_id;
+  });
+}
+
 bool Leadership::OthersCanGoOn(int64_t leader_end) const {
   const auto others =
       std::count_if(state_.isr.begin(), state_.isr.end(), [this](BrokerId id) { return id != self_ && IsThere(id); });

@@ -91,6 +91,8 @@ class Leadership {
   bool linked() const { return assignment_.linked; }
   // Another replica could take over if this one is damaged.
   bool CanResign() const { return state_.leader != self_ || Resignation().has_value(); }
+  // Another member of the ISR may still have its log, although it may be down now.
+  bool MayGetHeir() const;
   // Another replica is about to lead, so no record may be acknowledged before it is replicated (B41).
   bool hands_over() const { return state_.successor != kNoBroker; }
   int64_t unacknowledged_from() const { return std::max(high_watermark_, acknowledged_end_); }

@@ -250,6 +250,9 @@ std::string ReplicaRepair::PlaceholderAt(int64_t offset) const {
       !cluster::IsInForce(partition_.directory()->image(), cluster::kGapsFeature)) {
     return "";
   }
+  // Whoever passes the gap may commit it, while an heir whose log ends before it would make it go away.
+  const int64_t held_from = std::max(partition_.high_watermark(), log().damage().back().from);
+  if (gap->range.from >= held_from && leadership->MayGetHeir()) return "";
   // A new replica that passes the gap completes a reassignment, unless the controller knows of the gap by then (B21).
   const cluster::ClusterImage& image = partition_.directory()->image();
   const cluster::PartitionInfo* const info = image.partition(partition_.name());

@@ -2,105 +2,18 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
-#include "absl/strings/str_format.h"
 #include "broker/cluster/features.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/model/record_batch.h"
 #include "broker/replication/log_damage.h"
 #include "broker/replication/replica_start.h"
-#include "tests/support/replica_cluster.h"
+#include "tests/unit/broker/replication/replica_repair_fixture.h"
 
 namespace synod::broker::replication {
 namespace {
-
-// Each segment has three batches of one record.
-class ReplicaRepairTest : public ::testing::Test {
- protected:
-  static constexpr int64_t kRecords = 15;
-
-  static BrokerOptions Options() {
-    BrokerOptions options;
-    options.topic_defaults = {{"segment.bytes", "3500"}};
-    options.replica_lag_time_max = absl::Seconds(2);
-    options.scrub_interval = absl::ZeroDuration();
-    return options;
-  }
-  void SetUp() override {
-    cluster_.SetFeatures({std::string(cluster::kRepairFeature), std::string(cluster::kAgreedStartFeature),
-                          std::string(cluster::kGapsFeature)});
-    cluster_.UseRealElections();
-    cluster_.CreateTopic("t", {1, 2, 3});
-    cluster_.Run(absl::Seconds(1));
-    for (int64_t i = 0; i < kRecords; ++i) Write();
-    cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
-  }
-  void Write() {
-    const std::string value = absl::StrFormat("record-%03d-%s", records_.size(), std::string(1000, 'x'));
-    const auto sent = cluster_.Send(value);
-    ASSERT_TRUE(cluster_.RunUntil([&] { return sent->answered; }));
-    ASSERT_TRUE(sent->acknowledged());
-    records_[sent->offset] = value;
-  }
-  static std::string SegmentOf(int64_t offset) { return absl::StrFormat("/data/t-0/%020d.log", offset / 3 * 3); }
-  size_t BatchBytes() { return cluster_.disk(3).Contents(SegmentOf(0)).size() / 3; }
-  void Flip(int32_t id, int64_t offset, size_t byte = 500) {
-    cluster_.disk(id).FlipBit(SegmentOf(offset), static_cast<size_t>(offset % 3) * batch_bytes_ + byte, 0);
-  }
-  // As a consumer's fetch does.
-  void Meet(int32_t id, int64_t offset) {
-    std::string out;
-    cluster_.Replica(id)->log()->DistrustPageCache();
-    ASSERT_TRUE(absl::IsDataLoss(cluster_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).status()));
-    cluster_.Replica(id)->CheckInSync();
-  }
-  void Stop(int32_t id) {
-    bool closed = false;
-    cluster_.at(id).replicas->CloseCleanly([&](const absl::Status& status) { closed = status.ok(); });
-    ASSERT_TRUE(cluster_.RunUntil([&] { return closed; }));
-    cluster_.Crash(id, sim::CrashKind::kKeepAll);
-  }
-  void Remove(int32_t id, int64_t offset) { ASSERT_TRUE(cluster_.disk(id).Remove(SegmentOf(offset)).ok()); }
-  void ExpectRepaired() {
-    cluster_.Run(absl::Seconds(10));
-    // Nothing has read a follower's old records.
-    for (int32_t id = 1; id <= 3; ++id) {
-      std::string out;
-      for (const auto& [offset, value] : records_)
-        cluster_.Replica(id)->log()->Read(offset, offset + 1, 4000, true, &out).IgnoreError();
-    }
-    cluster_.Run(absl::Seconds(10));
-    EXPECT_EQ(cluster_.State()->isr.size(), 3u);
-    Write();
-    for (int32_t id = 1; id <= 3; ++id) {
-      EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
-      EXPECT_EQ(cluster_.Log(id), records_) << "broker " << id;
-      EXPECT_TRUE(cluster_.at(id).replicas->quarantined().empty()) << "broker " << id;
-      EXPECT_EQ(cluster_.at(id).replicas->unacknowledged_losses(), 0u);
-    }
-  }
-
-  Partition& Leader() { return *cluster_.Replica(cluster_.State()->leader.value()); }
-  Scrubber& ScrubberOf(int32_t id) {
-    return cluster_.at(id).replicas->ScrubberOf(cluster_.at(id).replicas->directories().begin()->get());
-  }
-  void Restart(int32_t id) {
-    Stop(id);
-    cluster_.Start(id);
-  }
-  size_t Losses() { return cluster_.at(cluster_.State()->leader.value()).replicas->unacknowledged_losses(); }
-  void AcceptGaps() {
-    for (const Gap& gap : Leader().damage().repair().Gaps()) Leader().damage().repair().Accept(gap.range);
-    cluster_.Run(absl::Seconds(5));
-  }
-
-  ReplicaCluster cluster_{1, 3, Options()};
-  std::map<int64_t, std::string> records_;
-  const size_t batch_bytes_ = 1082;
-};
 
 TEST_F(ReplicaRepairTest, AReadFindsDamageInTheActiveSegmentOnceItsRecordsAreAMinuteOld) {
   Write();
@@ -306,115 +219,7 @@ TEST_F(ReplicaRepairTest, ANewFileForASegmentDoesNotMarkTheLogAsHavingGaps) {
   EXPECT_FALSE(cluster_.Replica(3)->log()->PlanCheck({.offset = 4})->gaps);
 }
 
-// ---- B45 ----
-
-TEST_F(ReplicaRepairTest, AReplicaThatHasCopiedAGapRecognizesARetryOfItsBatch) {
-  const std::string batch = BatchBuilder({.producer_id = 7, .producer_epoch = 0, .base_sequence = 0})
-                                .Add("k", std::string(1000, 'x'), cluster_.clock.WallMillis())
-                                .Build();
-  ASSERT_EQ(Leader().Append(std::string(batch)).base_offset, 15);
-  Write();
-  for (const int32_t id : {2, 3}) Stop(id);
-  Flip(1, 15);
-  Meet(1, 15);
-  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(2), "/data/t-0").ok());
-  cluster_.Start(2);
-  cluster_.Run(absl::Seconds(15));
-  Restart(1);
-  cluster_.Run(absl::Seconds(15));
-  ASSERT_EQ(cluster_.State()->leader, BrokerId(2));
-  EXPECT_EQ(Leader().Append(std::string(batch)).error, ErrorCode::kKafkaStorageError);
-  cluster_.Start(3);
-  cluster_.Run(absl::Seconds(15));
-  EXPECT_EQ(Leader().Append(std::string(batch)).base_offset, 15);
-}
-
-TEST_F(ReplicaRepairTest, ARecordThatNoReplicaHasCostsOnlyItself) {
-  for (int32_t id = 1; id <= 3; ++id) Stop(id);
-  for (const int32_t id : {1, 2}) Flip(id, 4);
-  Flip(1, 5);
-  Flip(2, 10);
-  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(3), "/data/t-0").ok());
-  for (int32_t id = 1; id <= 3; ++id) cluster_.Start(id);
-  cluster_.Run(absl::Seconds(10));
-  for (int32_t id = 1; id <= 3; ++id) ScrubberOf(id).Request({"t", 0});
-  cluster_.Run(absl::Seconds(10));
-  EXPECT_EQ(cluster_.State()->isr.size(), 3u);
-  Write();
-  for (int32_t id = 1; id <= 3; ++id)
-    EXPECT_EQ(cluster_.Replica(id)->log()->damage(), (std::vector<log::OffsetRange>{{4, 5}})) << "broker " << id;
-  EXPECT_EQ(Losses(), 1u);
-  Restart(cluster_.State()->leader.value());
-  cluster_.Run(absl::Seconds(10));
-  EXPECT_EQ(Losses(), 1u);
-  AcceptGaps();
-  records_.erase(4);
-  for (int32_t id = 1; id <= 3; ++id) {
-    EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
-    EXPECT_EQ(cluster_.Log(id), records_) << "broker " << id;
-  }
-}
-
-TEST_F(ReplicaRepairTest, AGapThatAnAbsentReplicaFillsIsNoLoss) {
-  for (const int32_t id : {2, 3}) Stop(id);
-  Remove(1, 3);
-  ScrubberOf(1).Request({"t", 0});
-  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(2), "/data/t-0").ok());
-  cluster_.Run(absl::Seconds(10));
-  cluster_.Start(2);
-  cluster_.Run(absl::Seconds(10));
-  ASSERT_EQ(cluster_.State()->leader, BrokerId(1));
-  ASSERT_EQ(cluster_.State()->isr.size(), 2u);
-  Write();
-  const std::vector<Gap> gaps = Leader().damage().repair().Gaps();
-  ASSERT_EQ(gaps.size(), 1u);
-  EXPECT_EQ(gaps[0].range, (log::OffsetRange{3, 6}));
-  EXPECT_EQ(gaps[0].unheard, std::vector{BrokerId(3)});
-  cluster_.Start(3);
-  ExpectRepaired();
-}
-
-TEST_F(ReplicaRepairTest, AGapKeepsTheMarkerOfATransactionThatARepairBroughtBack) {
-  const auto begin = [this](int32_t sequence) {
-    BatchBuilder batch(
-        {.attributes = BatchHeader::kTransactional, .producer_id = 7, .producer_epoch = 0, .base_sequence = sequence});
-    return Leader().Append(batch.Add("k", std::string(1000, 'x'), cluster_.clock.WallMillis()).Build()).base_offset;
-  };
-  ASSERT_EQ(begin(0), 15);
-  for (int i = 0; i < 4; ++i) Write();
-  ASSERT_EQ(Leader().AppendMarker({7, 0, /*commit=*/true, 1}).base_offset, 20);
-  for (int i = 0; i < 4; ++i) Write();
-  ASSERT_EQ(begin(1), 25);
-  ASSERT_EQ(Leader().AppendMarker({7, 0, /*commit=*/false, 2}).base_offset, 26);
-  cluster_.Run(2 * cluster_.options.high_watermark_checkpoint_interval);
-  const auto replace_disk = [this](int32_t id) {
-    if (cluster_.up(id)) Stop(id);
-    ASSERT_TRUE(log::RemoveTree(&cluster_.disk(id), "/data/t-0").ok());
-    cluster_.Start(id);
-    cluster_.Run(absl::Seconds(15));
-  };
-  // Broker 2 begins the marker's segment while the transaction's batch is a placeholder.
-  for (const int32_t id : {2, 3}) Stop(id);
-  Flip(1, 15);
-  Meet(1, 15);
-  replace_disk(2);
-  ASSERT_EQ(cluster_.Replica(2)->log()->damaged_from(), 15);
-  cluster_.Start(3);
-  cluster_.Run(absl::Seconds(15));
-  Restart(1);
-  cluster_.Run(absl::Seconds(15));
-  ASSERT_EQ(cluster_.State()->leader, BrokerId(2));
-
-  for (const int32_t id : {1, 3}) Remove(id, 18);
-  ASSERT_TRUE(cluster_.disk(2).Remove("/data/t-0/00000000000000000019.log").ok());
-  for (int32_t id = 1; id <= 3; ++id) ScrubberOf(id).Request({"t", 0});
-  cluster_.Run(absl::Seconds(15));
-  ASSERT_TRUE(Leader().damage().repair().GapAt(20).has_value());
-  AcceptGaps();
-  replace_disk(3);
-  EXPECT_EQ(cluster_.Replica(3)->log()->AbortedTransactions(0, 27),
-            (std::vector<log::AbortedTransaction>{{7, 25, 26}}));
-}
+// ---- B46 ----
 
 TEST_F(ReplicaRepairTest, ARecreatedTopicInheritsNoVerification) {
   cluster_.options.scrub_max_rate = 1;
@@ -432,17 +237,6 @@ TEST_F(ReplicaRepairTest, ARecreatedTopicInheritsNoVerification) {
   ScrubberOf(1).Request({"t", 0});
   EXPECT_EQ(ScrubberOf(1).RemainingBytes({"t", 0}), cluster_.Replica(1)->log()->size_bytes());
 }
-
-TEST_F(ReplicaRepairTest, TheStartOffsetPassesAGap) {
-  for (int32_t id = 1; id <= 3; ++id) Flip(id, 4);
-  for (int32_t id = 1; id <= 3; ++id) Meet(id, 4);
-  cluster_.Run(absl::Seconds(10));
-  ASSERT_EQ(Leader().start().DeleteBelow(6), ErrorCode::kNone);
-  cluster_.Run(absl::Minutes(1));
-  for (int32_t id = 1; id <= 3; ++id) EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
-}
-
-// ---- B46 ----
 
 TEST_F(ReplicaRepairTest, TheScrubberFindsWhatNobodyReads) {
   cluster_.options.scrub_interval = absl::Minutes(10);
