@@ -105,6 +105,8 @@ class Leadership {
   // The smallest log start of all replicas that are registered or in sync, `own_start` among them; -1 while one of them
   // has not said.
   int64_t low_watermark(int64_t own_start) const;
+  // Every replica that is registered or in sync has fetched from this leader.
+  bool AllHaveFetched() const { return low_watermark(0) >= 0; }
   // The lowest offset that a follower has yet to fetch; 0 while one has not said. Replicas that are not registered
   // count only `with_offline`.
   int64_t SlowestFollower(bool with_offline) const;

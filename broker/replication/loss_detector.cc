@@ -174,6 +174,8 @@ void LossDetector::CheckDamage() {
     if (!sole && now - since < parts_.options->replica_lag_time_max) return;
     if (log.end_in_doubt()) GiveUpDoubtfulEnd(*partition);
     if (repair.IsInForce()) return;
+    // A follower that has not reached this leader may have the records, and so may one that is about to take over.
+    if (!partition->leadership()->AllHaveFetched() || partition->leadership()->CanResign()) return;
     for (const log::OffsetRange& range : log.damage()) ReportCorruptRecords(*partition, range.from, range.to);
     suspects_.erase(name);
   });

@@ -55,6 +55,7 @@ void ReplicaCluster::Process::Fetch(BrokerId leader, const protocol::FetchReques
   std::string bytes;
   request.Encode(protocol::kReplicaFetchVersion, &bytes);
   loop.PostAfter(timeout, [call] { call->Fail(absl::DeadlineExceededError("silence")); });
+  if (options->id == cluster->cannot_fetch) return;
   loop.PostAfter(kHop, [cluster = cluster, call, bytes] {
     auto target = cluster->processes_.find(call->leader);
     if (target == cluster->processes_.end()) return call->Fail(absl::UnavailableError("refused"));

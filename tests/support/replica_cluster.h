@@ -173,6 +173,7 @@ class ReplicaCluster {
   size_t validation_threads = 1;              // likewise
   bool keeps_disk_counters = false;           // likewise
   size_t repair_bytes = 0;                    // of the answers to ReadRange
+  BrokerId cannot_fetch = kNoBroker;          // its fetches reach no leader
   bool checks_invariants = true;              // after each task
 
  private:

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/features.h"
 #include "broker/log/wal/wal_replay.h"
 #include "broker/model/record_batch.h"
 #include "broker/replication/log_damage.h"
@@ -129,6 +130,31 @@ TEST_F(ReplicaRepairTest, TheStartOffsetPassesAGap) {
   ASSERT_EQ(Leader().start().DeleteBelow(6), ErrorCode::kNone);
   cluster_.Run(absl::Minutes(1));
   for (int32_t id = 1; id <= 3; ++id) EXPECT_EQ(cluster_.Replica(id)->log()->damaged_from(), -1) << "broker " << id;
+}
+
+// As during a rolling upgrade, when logs are compared but not yet repaired in place.
+TEST_F(ReplicaRepairTest, NoLossIsListedWhileAnInSyncReplicaCannotReachTheCorruptLeader) {
+  cluster_.SetFeatures({std::string(cluster::kLogComparisonFeature)});
+  cluster_.Crash(3);
+  ASSERT_TRUE(cluster_.RunUntil([&] { return cluster_.State()->isr.size() == 2; }));
+  cluster_.SetControllerAway(true);
+  for (const int32_t id : {1, 2}) cluster_.Crash(id);
+  Flip(1, 4);
+  cluster_.cannot_fetch = BrokerId(2);
+  cluster_.SetControllerAway(false);
+  for (const int32_t id : {1, 2}) cluster_.Start(id);
+  cluster_.Run(absl::Milliseconds(500));
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(1));
+  Meet(1, 4);
+  ASSERT_TRUE(log::RemoveTree(&cluster_.disk(3), "/data/t-0").ok());
+  cluster_.Start(3);
+  cluster_.Run(absl::Seconds(10));
+  ASSERT_EQ(cluster_.State()->leader, BrokerId(1));
+  EXPECT_EQ(Losses(), 0u);
+  cluster_.cannot_fetch = kNoBroker;
+  cluster_.Run(absl::Seconds(10));
+  EXPECT_EQ(Losses(), 0u);
+  for (int32_t id = 1; id <= 3; ++id) EXPECT_EQ(cluster_.Log(id), records_) << "broker " << id;
 }
 
 // Broker 2 is in the ISR and down. Broker 3 is outside it, and has caught up as far as the gap.
